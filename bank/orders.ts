@@ -1,5 +1,6 @@
-// Credit lines (loans/) and instalment loans (instalments/) take the same orders, and book them
-// differently. This file leads each order to its loan's kind.
+// The public commands on a loan (loan orders). Credit lines (loans/) and instalment loans
+// (instalments/) accept the same orders but book them differently, so this file validates each
+// order and dispatches it by the loan's kind.
 
 import { arrearsAgainst } from './arrears/borrower.ts';
 import { pastDueOf } from './arrears/past-due.ts';
@@ -52,20 +53,24 @@ import { type FeeRefund, refundOnLine, type Waiver, waiveOnLine } from './loans/
 import { undoWriteOffOfLine, type WriteOff, writeOffLine } from './loans/write-off.ts';
 import { readFunds } from './overdrafts/limit.ts';
 
+/** A loan's current position: balances, arrears and schedule. */
 export interface Standing extends LineStanding {
   readonly daysPastDue: number;
-  /** This much interest and principal has fallen due and is not paid. */
+  /** Interest and principal that are due and unpaid, in minor units. */
   readonly due: bigint;
-  /** Only an instalment loan has this. */
+  /** The repayment schedule of an instalment loan, or null for a credit line. */
   readonly schedule: LoanSchedule | null;
 }
 
 const LOANS_AT_ONCE = 4;
 
-/** Pays the amount into the current account. An instalment loan is paid out once. */
+/**
+ * Disburses the amount into the borrower's current account. An instalment loan can be drawn only
+ * once.
+ */
 export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
   assertOrder(order);
-  // The diary tells of loans and days of grace that another program has brought in.
+  // Refresh the control records: another program may have added numbered loans or `graceDays`.
   const { today } = await loan.institution.present();
   await assertMayDraw(loan, order);
   return isLine(loan)
@@ -74,8 +79,9 @@ export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
 }
 
 /**
- * Works as `bookDraw`, and saves the read of the diary. So it learns of the institution's first loan
- * with a number, or first `graceDays`, only once another call has read that.
+ * Disburses the amount like `bookDraw`, but returns no receipt and skips refreshing the
+ * institution's settings. So the arrears check sees the institution's first numbered loan, or first
+ * `graceDays`, only after another call has read it.
  */
 export async function draw(loan: Loan, order: Order): Promise<void> {
   assertOrder(order);
@@ -89,14 +95,17 @@ export async function bookFee(loan: Loan, order: Order): Promise<Receipt> {
   return receiptOf(loan, await (isLine(loan) ? sendFee : chargeFeeStep)(loan, order));
 }
 
-/** Works as `bookFee`, and saves the read for the receipt. */
+/** Charges a fee like `bookFee`, but returns no receipt, which saves a read. */
 export async function chargeFee(loan: Loan, order: Order): Promise<void> {
   assertOrder(order);
   await assertMayOwe(loan, order.id);
   await (isLine(loan) ? sendFee : chargeFeeStep)(loan, order);
 }
 
-/** What is left over stays on the current account. The same id again gives the same split. */
+/**
+ * Books a repayment, and returns how it was allocated to the debts. Any excess stays on the current
+ * account. Idempotent: a retry with the same id returns the same allocation.
+ */
 export async function bookRepayment(loan: Loan, repayment: Repayment): Promise<Receipt & Repaid> {
   assertOrder(repayment);
   if (repayment.lowersInstalment) assertSchedule(loan, 'lower-instalment');
@@ -105,12 +114,15 @@ export async function bookRepayment(loan: Loan, repayment: Repayment): Promise<R
   return { isNew, day, ...repaidBy(loan, transfers) };
 }
 
-/** Works as `bookRepayment`, and gives only the split. */
+/** Books a repayment like `bookRepayment`, and returns only how much went to each debt. */
 export async function repay(loan: Loan, repayment: Repayment): Promise<Repaid['paid']> {
   return (await bookRepayment(loan, repayment)).paid;
 }
 
-/** Books a draw or repayment of an earlier day by transfers of today, so today's arrears refuse a draw. */
+/**
+ * Books a backdated draw or repayment. Its transfers are booked today, so a draw is refused if the
+ * borrower is in arrears today.
+ */
 export async function bookCorrection(loan: Loan, correction: Correction): Promise<Receipt> {
   assertOrder(correction);
   if (correction.kind === 'draw') {
@@ -125,15 +137,15 @@ export async function bookCorrection(loan: Loan, correction: Correction): Promis
   return plain(bookStep(loan, repaymentOrder(loan, correction, correction.day)));
 }
 
-/** Works as `bookCorrection`, without a receipt. */
+/** Books a backdated draw or repayment like `bookCorrection`, without returning a receipt. */
 export async function correct(loan: Loan, correction: Correction): Promise<void> {
   await bookCorrection(loan, correction);
 }
 
 /**
- * Corrects the loan as if the repayment had never come, whatever the limit is. Money that was paid in
- * goes back to the institution's cash, and other money to the current account. The receipt has the day
- * and the amount of the repayment.
+ * Reverses a repayment: recalculates the loan as if it had never been made, even if that exceeds
+ * the credit limit. Money that was paid in goes back to the institution's cash, and other money to
+ * the current account. The receipt has the day and the amount of the reversed repayment.
  */
 export async function reverseRepayment(
   loan: Loan,
@@ -147,8 +159,8 @@ export async function reverseRepayment(
 }
 
 /**
- * A limit below what is drawn leaves no credit and takes nothing back. Repayments then free credit only
- * once the principal is below the new limit.
+ * Changes a credit line's limit. A limit below the drawn principal leaves no credit and calls
+ * nothing in. Repayments then free credit only once the principal is below the new limit.
  */
 export async function setLimit(loan: Loan, limit: NewLimit): Promise<Receipt> {
   if (limit.limit > 0n) await assertMayOwe(loan, limit.id);
@@ -160,8 +172,9 @@ export async function setLimit(loan: Loan, limit: NewLimit): Promise<Receipt> {
 }
 
 /**
- * Takes all that is owed, with the interest of all closed days, to the losses. The borrower still owes
- * it: `amount` becomes a claim, and later repayments are income from recoveries.
+ * Writes off the whole debt, including the interest of all closed days. The borrower still owes the
+ * returned `amount` as an off-balance-sheet claim, and later repayments are booked as income from
+ * recoveries.
  */
 export async function writeOff(
   loan: Loan,
@@ -175,7 +188,10 @@ export async function writeOff(
   return { isNew, day, amount: await amountWrittenOff(loan, timestamp) };
 }
 
-/** Gives an instalment loan new terms. If their day is past, the difference is booked today. */
+/**
+ * Gives an instalment loan new terms. If they take effect on a past day, the difference is booked
+ * today.
+ */
 export async function changeLoan(loan: Loan, terms: NewTerms): Promise<Receipt> {
   assertId('id', terms.id);
   assertNote(terms.note);
@@ -183,7 +199,9 @@ export async function changeLoan(loan: Loan, terms: NewTerms): Promise<Receipt> 
   return repriced(loan, bookStep(loan, changeOrder(loan, terms)));
 }
 
-/** Gives the schedule that `changeLoan` would leave, or its refusal. Nothing is booked. */
+/**
+ * Dry run of `changeLoan`: returns the resulting schedule, or throws the same error. Books nothing.
+ */
 export async function previewChange(
   loan: Loan,
   terms: Omit<NewTerms, 'id'>,
@@ -192,7 +210,10 @@ export async function previewChange(
   return previewStep(loan, changeOrder(loan, { ...terms, id: 1n }));
 }
 
-/** Gives the schedule that `bookRepayment` would leave, or its refusal. Nothing is booked. */
+/**
+ * Dry run of `bookRepayment` on an instalment loan: returns the resulting schedule, or throws the
+ * same error. Books nothing.
+ */
 export async function previewRepayment(
   loan: Loan,
   repayment: Omit<Repayment, 'id'>,
@@ -203,7 +224,7 @@ export async function previewRepayment(
   return previewStep(loan, repaymentOrder(loan, order));
 }
 
-/** Waives fees or interest that are owed. The receipt has the amount. */
+/** Waives fees or interest that are owed. The receipt has the amount waived. */
 export async function waive(
   loan: Loan,
   waiver: Waiver,
@@ -216,7 +237,10 @@ export async function waive(
   return (isLine(loan) ? waiveOnLine : waiveStep)(loan, waiver);
 }
 
-/** Gives fees that were paid, late charges too, back to the current account. The receipt has the amount. */
+/**
+ * Refunds paid fees, including late charges, to the current account. The receipt has the amount
+ * refunded.
+ */
 export async function refundFee(
   loan: Loan,
   refund: FeeRefund,
@@ -227,7 +251,7 @@ export async function refundFee(
   return (isLine(loan) ? refundOnLine : refundStep)(loan, refund);
 }
 
-/** Cancels a loan that was never paid out. A credit line gets the limit 0. */
+/** Cancels a loan that was never disbursed. For a credit line, sets the limit to 0. */
 export async function cancelLoan(loan: Loan, order: WriteOff): Promise<Receipt> {
   assertId('id', order.id);
   assertNote(order.note);
@@ -237,7 +261,10 @@ export async function cancelLoan(loan: Loan, order: WriteOff): Promise<Receipt> 
   return setLimitOfLine(loan, { id: order.id, limit: 0n }, order.note);
 }
 
-/** Takes back a write-off, or on an instalment loan also new terms, a waiver or a refund. */
+/**
+ * Undoes a write-off. On an instalment loan it can also undo a change of terms, a waiver or a fee
+ * refund.
+ */
 export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> {
   assertId('id', undoing.id);
   assertId('order', undoing.orderId ?? 1n);
@@ -251,7 +278,10 @@ export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> 
   );
 }
 
-/** `current` is the customer's own money, without an overdraft limit. */
+/**
+ * Returns a loan's balances, arrears and schedule. `current` is the balance of the borrower's
+ * current account, excluding any overdraft limit.
+ */
 export async function standingOf(loan: Loan): Promise<Standing> {
   const [debts, [funds]] = await Promise.all([
     debtsOf(loan),
@@ -292,7 +322,7 @@ async function debtsOf(loan: Loan): Promise<Standing> {
   };
 }
 
-/** Reads several loans, a few at a time. */
+/** Returns the position (`standingOf`) of each loan, in order, with bounded concurrency. */
 export async function standingsOf(loans: readonly Loan[]): Promise<Standing[]> {
   const standings: Standing[] = [];
   await inParallel([...loans.entries()], LOANS_AT_ONCE, async ([i, loan]) => {
@@ -313,7 +343,11 @@ function assertSchedule(loan: Loan, field: string): void {
     );
 }
 
-/** A closed current account could repay no new debt, and these orders may not touch it. A repeat passes. */
+/**
+ * Throws `account_closed` if the borrower's current account is closed, because it could not repay a
+ * new debt. The ledger would not refuse an order that does not touch that account. A retry of the
+ * booked order `id` passes.
+ */
 async function assertMayOwe(loan: Loan, id: bigint): Promise<void> {
   const { client } = loan.institution;
   const [current] = await client.lookupAccounts([loan.account('current')]);
@@ -339,7 +373,11 @@ async function plain(booking: Promise<Receipt>): Promise<Receipt> {
   return { isNew, day };
 }
 
-/** The order may give the loan days of a backdated rate that has passed it by. A repeat makes up for a break. */
+/**
+ * Awaits a booking, and then applies any backdated rates to the loan, because the booking may add
+ * days to which such a rate was not yet applied. If this step is interrupted, a retry of the order
+ * completes it.
+ */
 async function repriced(loan: Loan, booking: Promise<Receipt>): Promise<Receipt> {
   const receipt = await plain(booking);
   const present = await loan.institution.present();
@@ -347,7 +385,10 @@ async function repriced(loan: Loan, booking: Promise<Receipt>): Promise<Receipt>
   return receipt;
 }
 
-/** A retry of a draw that was booked is no new draw. */
+/**
+ * Throws `in_arrears` if the borrower's arrears forbid a draw, unless this is a retry of a draw
+ * that is already booked.
+ */
 async function assertMayDraw(loan: Loan, order: Order): Promise<void> {
   const refusal = await arrearsAgainst(loan);
   if (refusal !== null && !(await isIdBooked(loan, transfersOfDraw(loan, order)[0]!)))

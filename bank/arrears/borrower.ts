@@ -7,9 +7,11 @@ import { loansOf } from '../loans/of-borrower.ts';
 import { pastDueOf } from './past-due.ts';
 
 /**
- * Gives `in_arrears` if a loan of the borrower is further behind than the product of this one allows,
- * or was written off and is not recovered. A credit line 0 under terms without `graceDays` is held back
- * only by other loans, and needs no call while the institution is not known to have any.
+ * Returns an `in_arrears` error if the borrower may not draw on `loan`, or else null. A draw is
+ * refused if any of the borrower's loans is more days past due than the `graceDays` of this loan's
+ * product, or another loan is written off and not recovered. Credit line 0 under terms without
+ * `graceDays` ignores its own arrears, so it needs no read until the institution is known to have
+ * numbered loans.
  */
 export async function arrearsAgainst(loan: Loan): Promise<BankError | null> {
   const { institution, party, contract } = loan;

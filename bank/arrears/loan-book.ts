@@ -9,23 +9,33 @@ import { isClaim } from '../loans/claim.ts';
 import { Loan } from '../loans/loan.ts';
 import { type PastDue, pastDueOf } from './past-due.ts';
 
-/** The loans that are `fromDays` to `toDays` past due. The last band has no end. */
+/**
+ * An ageing bucket: totals of the loans that are `fromDays` to `toDays` past due. `toDays` is null
+ * in the last bucket.
+ */
 export interface Band {
   readonly fromDays: number;
   readonly toDays: number | null;
   readonly loans: number;
   readonly principal: bigint;
-  /** This much of their interest and principal has fallen due and is not paid. */
+  /** Interest and principal of these loans that are due and unpaid, in minor units. */
   readonly due: bigint;
 }
 
 export interface LoanBook {
   readonly day: Day;
-  /** Loans that have no principal and nothing due are in none. */
+  /**
+   * The ageing buckets, by days past due. Loans with no principal and nothing due are not counted.
+   */
   readonly bands: readonly Band[];
-  /** These are off the balance sheet. `claims` is what has not been recovered. */
+  /**
+   * Written-off loans, which are off the balance sheet. `claims` is the amount not yet recovered.
+   */
   readonly writtenOff: { readonly loans: number; readonly claims: bigint };
-  /** These accounts were left out, since they are no loans or can't be worked out. */
+  /**
+   * Accounts left out of the report, because another program made them or their arrears can't be
+   * computed.
+   */
   readonly strays?: NamedStrays;
 }
 
@@ -33,8 +43,9 @@ const BANDS_FROM = [0, 1, 31, 61, 91, 181];
 const UNITS_AT_ONCE = 16;
 
 /**
- * Gives the loans by days past due, as they stand while they are read. Only those that the daily work
- * has found unpaid are worked out. `tell` hears how many loans are done.
+ * Returns the ageing report: all loans by days past due. It reads live balances, not a consistent
+ * snapshot, and computes arrears only for loans with an amount booked as due. `onProgress` receives
+ * the number of loans read so far.
  */
 export async function loanBook(
   institution: Institution,
@@ -89,7 +100,10 @@ export async function loanBook(
   return { day: present.today, bands, writtenOff, ...strays.field };
 }
 
-/** The account of a claim has the loan's contract, and an id that follows from it. */
+/**
+ * Whether a written-off claim's account belongs to a real loan: its user data must hold a loan
+ * contract from which its id derives.
+ */
 function isClaimOfLoan(institution: Institution, account: Account): boolean {
   const code = BorrowerCode.principal;
   const loan = Loan.of(institution, { ...account, id: siblingId(account.id, code), code });

@@ -11,18 +11,23 @@ import { isCharge } from '../loans/charged.ts';
 import type { Loan } from '../loans/loan.ts';
 import { inBatches } from '../loans/uncharged.ts';
 
-/** Days past due count from the oldest due day whose amount is not paid. On that day itself they are 0. */
+/**
+ * A loan's arrears. `days` counts from the oldest unpaid due date, and is 0 on that date itself.
+ */
 export interface PastDue {
   readonly days: number;
-  /** This much has fallen due and is not paid, without fees. */
+  /** Interest and principal that are due and unpaid, excluding fees, in minor units. */
   readonly amount: bigint;
 }
 
 const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
-/** Most credit lines have nothing due, or only their newest charge. */
+/**
+ * Size of the first page read of a credit line's interest charges. Most have nothing due, or only
+ * their newest charge.
+ */
 const FIRST_ROWS = 4;
 
-/** The loans must be of one unit. */
+/** Returns the arrears of each loan, in order. The loans must all be in one unit. */
 export async function pastDueOf(loans: readonly Loan[], present: Present): Promise<PastDue[]> {
   const found = new Map<Loan, PastDue>();
   const kinds = Map.groupBy(loans, ({ contract }) => contract.instalments === undefined);
@@ -56,7 +61,11 @@ async function ofLines(loans: readonly Loan[], { today }: Present): Promise<Past
   return all;
 }
 
-/** Payments go to the oldest charges, so the newest are the unpaid ones. Each is due on the next due day. */
+/**
+ * Returns a credit line's arrears. Payments settle the oldest interest charges first, so it walks
+ * back from the newest until they add up to the unpaid balance. A charge falls due on the first due
+ * date after the last day that it covers.
+ */
 async function ofLine(loan: Loan, first: AccountTransfers, today: Day): Promise<PastDue> {
   const { institution } = loan;
   const timing = timingOf(loan.contract);

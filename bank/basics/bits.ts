@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 const NUMBER_BITS = 53;
 const SIZES = Array.from({ length: NUMBER_BITS + 1 }, (_, bits) => 2 ** bits);
 
-/** Names the fields of some user data from its lowest bit on, each with its number of bits. */
+/**
+ * A bit-field layout: the width in bits of each field, listed from the least significant bit up.
+ */
 export type Layout<Field extends string> = Readonly<Record<Field, number>>;
 
 export function pack<Field extends string>(
@@ -19,13 +21,14 @@ export function pack<Field extends string>(
   return packed;
 }
 
-/** No field may have more than 53 bits. */
+/** Splits a packed integer into the bit fields of `layout`. No field may be wider than 53 bits. */
 export function unpack<Field extends string>(
   layout: Layout<Field>,
   packed: bigint,
 ): Record<Field, number> {
   const values = {} as Record<Field, number>;
-  // The day's work unpacks every loan, so bigints are cut once for as many fields as a number holds.
+  // End-of-day processing unpacks every loan, so slice the bigint only once per 53 bits and use
+  // number arithmetic within.
   let [cutAt, rest, restBits] = [0, 0, 0];
   for (const field in layout) {
     const bits = layout[field];

@@ -2,8 +2,9 @@ import { type Account, AccountFlag, type NewTransfer } from '../../client/index.
 import { type BankError, refused } from './error.ts';
 
 /**
- * Gives the refusal that a block on one of these accounts would bring. The ledger's own refusal would
- * use up the transfer's id.
+ * Returns an `account_blocked` error if a block (freeze) on one of `accounts` would stop one of
+ * `transfers`, or else null. Checked before sending, because a refusal by the ledger would make the
+ * transfer's id fail for good.
  */
 export function blockOn(
   what: string,

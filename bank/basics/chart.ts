@@ -11,7 +11,9 @@ export const BORROWER_FLAGS: Readonly<Record<keyof typeof BorrowerCode, number>>
   undrawn: AccountFlag.debitsMustNotExceedCredits,
 };
 
-/** Posted debits count as positive, so this is what a borrower owes on an account. */
+/**
+ * Returns posted debits minus posted credits. On a loan's account, that is what the borrower owes.
+ */
 export function debitBalance({ debitsPosted, creditsPosted }: Balances): bigint {
   return debitsPosted - creditsPosted;
 }

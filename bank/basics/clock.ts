@@ -2,20 +2,30 @@ import assert from 'node:assert/strict';
 import { IdSource } from '../../client/id.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 
-// The bank goes by the cluster's clock, wherever it runs. A server tells the time, and this machine
-// only measures how much has passed since. No other file of the bank may read a clock for its dates.
+// The bank takes its dates from the cluster's clock, wherever it runs. A server reports the time,
+// and this machine only measures the time elapsed since. No other file of the bank may read a clock
+// for its dates.
 
-/** The cluster is asked again after this long. */
+/** Maximum age of a sample of the cluster's time before a server is asked again. */
 export const READING_MS_MAX = 60_000;
-/** It is asked at once if this machine's clock was set by more than this, or the machine has slept. */
+/**
+ * Largest tolerated jump of the local wall clock against the monotonic clock. After a larger one
+ * (the clock was set, or the machine slept), the cluster's time is fetched again.
+ */
 const STEP_MS_MAX = 1_000;
 
-/** One moment by three clocks: the cluster's, and this machine's time of day and stopwatch. */
+/**
+ * One instant on 3 clocks: the cluster's clock, and the local wall and monotonic (`steadyMs`)
+ * clocks.
+ */
 interface Reading {
   readonly clusterMs: number;
   readonly wallMs: number;
   readonly steadyMs: number;
-  /** A test may move the cluster's clock at any moment. */
+  /**
+   * True if the cluster has a test clock that can be moved at any moment, so this sample must not
+   * be cached.
+   */
   readonly isMovable: boolean;
 }
 
@@ -23,13 +33,14 @@ type Source = Pick<EvenkeelClient, 'topology'>;
 
 const CLOCKS = new WeakMap<Source, ClusterClock>();
 
+/** The cluster's time, extrapolated from a cached sample with the local monotonic clock. */
 export class ClusterClock {
   readonly #client: Source;
   readonly #ids = new IdSource(() => this.nowMs());
   #last: Reading | null = null;
   #asking: Promise<void> | null = null;
 
-  /** All institutions of a client share one clock. */
+  /** Returns the client's clock, which all institutions that use this client share. */
   static of(client: Source): ClusterClock {
     const clock = CLOCKS.get(client) ?? new ClusterClock(client);
     CLOCKS.set(client, clock);
@@ -40,9 +51,13 @@ export class ClusterClock {
     this.#client = client;
   }
 
-  /** Gives the time, and takes a call only if the last reading is too old. */
+  /**
+   * Returns the cluster's time in Unix milliseconds. Calls a server only if the cached sample is
+   * stale.
+   */
   async read(): Promise<number> {
-    // In a server another caller may be asking, whose failure is not this one's.
+    // In a server the request in flight may be another caller's, whose failure must not fail this
+    // call.
     if (this.#asking !== null && !this.#isFresh()) await this.#asking.catch(() => {});
     if (!this.#isFresh()) {
       this.#asking = this.#ask().finally(() => {
@@ -53,13 +68,19 @@ export class ClusterClock {
     return this.nowMs();
   }
 
-  /** Lags by the time that the server's answer took to arrive. */
+  /**
+   * Returns the estimated cluster time in Unix milliseconds, without I/O. `read` must have run
+   * before. It lags by the latency of the server's response.
+   */
   nowMs(): number {
     assert(this.#last !== null, "the cluster's clock was never read");
     return Math.floor(this.#last.clusterMs + performance.now() - this.#last.steadyMs);
   }
 
-  /** Gives an id for a transfer. One by a clock that is far behind could be `id_too_old`. */
+  /**
+   * Returns a new transfer id based on the cluster's time. An id from a local clock that is far
+   * behind could be refused with `id_too_old`.
+   */
   newId(): bigint {
     return this.#ids.next();
   }
@@ -74,7 +95,7 @@ export class ClusterClock {
   async #ask(): Promise<void> {
     const { timeMs, movableClock = false } = await this.#client.topology();
     const wallMs = Date.now();
-    // Servers of release 0.4.0 don't tell the time, so only this machine's is known.
+    // Servers of release 0.4.0 don't report the time, so fall back to the local clock.
     this.#last = {
       clusterMs: timeMs || wallMs,
       wallMs,

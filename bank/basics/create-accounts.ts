@@ -8,8 +8,9 @@ import {
 import { BankError, reasonOf, refused } from './error.ts';
 
 /**
- * Creates accounts as one chain, unless they are there. Gives false if an id is another account's. A
- * writer that is limited to its ledger is denied in that case, as if it lacked the right.
+ * Creates accounts atomically and idempotently. Returns false if a different account already has
+ * one of the ids. A writer limited to one ledger gets `permission_denied` in that case, which
+ * counts as taken too, unless the ids are the unguessable fallback ones (`isSpare`).
  */
 export async function createUnlessTaken(
   client: EvenkeelClient,
@@ -23,14 +24,17 @@ export async function createUnlessTaken(
     if (reasonOf(results).startsWith('exists')) return false;
     throw refused(what, results);
   } catch (error) {
-    // Nobody else has a spare id, so there the right itself is lacking.
+    // No other ledger can have taken a fallback id, so there the permission is really missing.
     if (!isSpare && error instanceof ClientError && error.code === 'permission_denied')
       return false;
     throw error;
   }
 }
 
-/** Creates accounts whose ids only readers of the ledger can work out, unless they are there. */
+/**
+ * Idempotently creates accounts with fallback (spare) ids, which only readers of the ledger can
+ * derive. Throws `ids_taken` if a different account has one of the ids.
+ */
 export async function createSpare(
   client: EvenkeelClient,
   what: string,

@@ -1,16 +1,22 @@
 import { BankError } from './error.ts';
 
-/** A date is counted in days since 1970-01-01. It has no time of day, and no time zone. */
+/** A calendar date, as days since 1970-01-01. It has no time of day or time zone. */
 export type Day = number;
 
 export const DAY_MS = 86_400_000;
 
-/** The calendar repeats itself after 400 years, which have so many days. */
+/** Days in the 400-year cycle of the Gregorian calendar. */
 const CYCLE_DAYS = 146_097;
-/** Years are counted from 1 March here, so that a leap day is their last. That of the year 0 is this day. */
+/**
+ * The day number of 1 March of year 0. The date arithmetic starts years in March, so that a leap
+ * day comes last.
+ */
 const MARCH_OF_YEAR_0: Day = -719_468;
 
-/** Schedules need thousands of dates, and a `Date` for each would take most of their time. */
+/**
+ * Returns the year, month (1 to 12) and day of the month. Uses arithmetic, because allocating a
+ * `Date` would dominate the time to compute a loan schedule.
+ */
 export function partsOf(day: Day): { year: number; month: number; date: number } {
   const guess = Math.floor(((day - MARCH_OF_YEAR_0 + 2) * 400) / CYCLE_DAYS);
   const year = firstOfMonth(guess, 3) > day ? guess - 1 : guess;
@@ -19,12 +25,15 @@ export function partsOf(day: Day): { year: number; month: number; date: number }
   return month > 12 ? { year: year + 1, month: month - 12, date } : { year, month, date };
 }
 
-/** January is 1. A month outside 1 to 12 lies in an earlier or later year. */
+/**
+ * Returns the first day of a month, where January is 1. A month outside 1 to 12 rolls over into an
+ * earlier or later year.
+ */
 export function firstOfMonth(year: number, month: number): Day {
   const months = 12 * year + month - 3;
   const years = Math.floor(months / 12);
   const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);
-  // From March on, every five months have 153 days.
+  // From March on, every 5 months have 153 days.
   const inYear = Math.floor((153 * (months - 12 * years) + 2) / 5);
   return MARCH_OF_YEAR_0 + 365 * years + leapDays + inYear;
 }
@@ -34,8 +43,8 @@ export function formatDay(day: Day): string {
 }
 
 /**
- * Reads 2026-01-31 or 20260131. Throws `bad_input`, with the name of the field, unless the text is a
- * date after 1970-01-01.
+ * Parses 2026-01-31 or 20260131. Throws `bad_input`, naming `field`, unless the text is a date
+ * after 1970-01-01.
  */
 export function parseDay(field: string, text: string): Day {
   const extended = text.replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3');
@@ -49,15 +58,21 @@ export function parseDay(field: string, text: string): Day {
   throw new BankError('bad_input', `${field}: ${JSON.stringify(text)} ${problem}`);
 }
 
-/** Node takes most abbreviations for zones that few would expect: BST for Dhaka, CST for Chicago. */
+/**
+ * Whether the time zone is a 3-letter abbreviation that Node may resolve unexpectedly, such as BST
+ * (Dhaka) or CST (Chicago).
+ */
 export function isAmbiguousZone(timeZone: string): boolean {
   return /^(?!UTC|GMT|WET|CET|EET)[a-z]{3}$/i.test(timeZone);
 }
 
-/** Making a format takes far longer than using one. */
+/** Cache of date formatters by time zone. Creating one takes far longer than using it. */
 const FORMATS = new Map<string, Intl.DateTimeFormat>();
 
-/** The calendar shows this date in the time zone. Throws RangeError if there is no such zone. */
+/**
+ * Returns the calendar date in the time zone at Unix time `nowMs`. Throws RangeError for an unknown
+ * zone.
+ */
 export function dateIn(timeZone: string, nowMs: number): Day {
   const options = { timeZone, year: 'numeric', month: 'numeric', day: 'numeric' } as const;
   const format = FORMATS.get(timeZone) ?? new Intl.DateTimeFormat('en-US', options);
@@ -77,7 +92,7 @@ export function isTimeZone(timeZone: string): boolean {
   }
 }
 
-/** The range includes both ends, and is empty if it ends before it begins. */
+/** Returns the days from `first` to `last` inclusive, or none if `last` is earlier. */
 export function daysFrom(first: Day, last: Day): Day[] {
   return Array.from({ length: Math.max(0, last - first + 1) }, (_, i) => first + i);
 }

@@ -13,43 +13,59 @@ import { DAY_MS, type Day } from './dates.ts';
 import { BankError, refused } from './error.ts';
 import { findRow } from './find-row.ts';
 
-// What may be booked once only gets an id that follows from its name, so the ledger books it once,
-// whoever tries. Ids are shared by all ledgers, and a writer of another one can compute these too.
-// Where it has taken them, everybody goes on to ids that also follow from the institution's secret.
-// An id that is taken or burnt stays so, hence all runners end at the same one.
+// Idempotent booking without locks. What must be booked only once gets a transfer id derived from
+// its day and name, so the ledger books it once, whoever sends it.
+// All ledgers share one id space, and a writer of another ledger can compute these ids too. If it
+// has taken one, everybody falls back to ids that also depend on the institution's secret. A taken
+// or failed id stays so, hence all runners end up at the same id.
 
+/** What idempotent booking needs of an institution. */
 export interface Books {
   readonly client: EvenkeelClient;
   /**
-   * The random id of the first control record with code 9002, which only readers of the
-   * institution's ledger know. It is null before the ledger has one.
+   * The salt for transfer ids that writers of other ledgers must not guess: the random id of the
+   * institution's first time-zone record (code 9002), which only readers of its ledger see. Null
+   * until that record exists.
    */
   readonly secret: bigint | null;
 }
 
+/** The idempotency key of a booking. Its transfer id is derived from `day` and `name`. */
 export interface Once {
   readonly day: Day;
   readonly name: string;
-  /** The transfer is in this account's statement, whoever has booked it. */
+  /**
+   * An account that the transfer touches. Its statement shows whether an existing id is this
+   * booking's or an unrelated transfer's.
+   */
   readonly account: bigint;
 }
 
-/** Says who has booked a thing: this call, or another one with the same or with other content. */
+/**
+ * Result of an idempotent booking: booked by this call, already booked, or already booked with
+ * different content.
+ */
 export type Booked = 'created' | 'exists' | 'differs';
 
-/** So many ids are tried without the secret, and as many with it. */
+/**
+ * Number of derived ids tried for a booking without the institution's secret, and again with it.
+ */
 export const ATTEMPTS_MAX = 64;
 
 /**
- * The id has 48 bits of the day's milliseconds, so that it sorts among the ids of its time, and then
- * 80 bits of a hash. Books that exist rest on this form, so it must never change.
+ * Returns a deterministic transfer id: 48 bits with the day's start in Unix milliseconds, so that
+ * it sorts among ids of that time, then 80 bits of a hash. Stored data depends on this format, so
+ * it must never change.
  */
 export function derivedId(day: Day, name: string, attempt: number): bigint {
   const hashed = BigInt(`0x${hash('sha256', `${name}/${day}/${attempt}`).slice(0, 20)}`);
   return (BigInt(day * DAY_MS) << 80n) | hashed;
 }
 
-/** Makes a new id look as if it were derived from the day. */
+/**
+ * Replaces the time prefix (top 48 bits) of an id with the start of `day`, so that `isDerivedFrom`
+ * accepts it.
+ */
 export function withDay(id: bigint, day: Day): bigint {
   return (BigInt(day * DAY_MS) << 80n) | BigInt.asUintN(80, id);
 }
@@ -58,7 +74,10 @@ export function isDerivedFrom(id: bigint, day: Day): boolean {
   return id >> 80n === BigInt(day * DAY_MS);
 }
 
-/** Books a chain once only. Its first id is derived; the others must be new ones. */
+/**
+ * Books a chain of linked transfers at most once per idempotency key. `first` gets an id derived
+ * from the key, and `others` must have fresh ids.
+ */
 export async function bookOnce(
   books: Books,
   once: Once,
@@ -72,7 +91,11 @@ export async function bookOnce(
   throw refused(once.name, results);
 }
 
-/** Sends a chain whose member `at` gets the first derived id that is neither burnt nor a stranger's. */
+/**
+ * Sends linked transfers, giving the one at index `at` an id derived from the idempotency key.
+ * Skips derived ids that have failed before or belong to an unrelated transfer, and throws
+ * `ids_taken` if none is left.
+ */
 export async function sendOnce(
   { client, secret }: Books,
   { day, name, account }: Once,
@@ -91,7 +114,8 @@ export async function sendOnce(
       if (status === 'id_already_failed') {
         if (attempt === 0) await assertOpen(client, name, member);
       } else if (status === 'exists_archived') {
-        // The bank's own transfers with derived ids are never archived.
+        // The bank's transfers with derived ids are never archived, so this one is another
+        // program's.
         break;
       } else if (!status.startsWith('exists_with_') || (await hasRow(client, account, id))) {
         return results;
@@ -104,14 +128,17 @@ export async function sendOnce(
   );
 }
 
-/** Each try on a closed or blocked account would burn one more id, until none is left for later. */
+/**
+ * Throws if one of the transfer's accounts is closed or blocked. Otherwise each retry would use up
+ * another of the booking's limited derived ids, until none is left.
+ */
 async function assertOpen(
   client: EvenkeelClient,
   name: string,
   member: NewTransfer,
 ): Promise<void> {
   const { debitAccountId, creditAccountId } = member;
-  // A spread account is neither, and reading it would need all units.
+  // A spread account can't be closed or blocked, and reading it would need all units.
   const ids = [debitAccountId, creditAccountId].filter(
     (id) => id !== spreadAccountId(BigInt.asUintN(64, id)),
   );
@@ -124,7 +151,10 @@ async function assertOpen(
   throw refused(name, [{ status: `${side}_account_already_closed` }]);
 }
 
-/** A look-up would not do: it gives one transfer with the id, which may be another unit's. */
+/**
+ * Whether the account's statement has a transfer with this id. A lookup by id is not enough,
+ * because it may return another unit's transfer with the same id.
+ */
 async function hasRow(client: EvenkeelClient, account: bigint, id: bigint): Promise<boolean> {
   return (await findRow(client, account, { reversed: true }, (row) => row.id === id)) !== undefined;
 }

@@ -43,7 +43,10 @@ export type BankErrorCode =
   | 'nothing_measured'
   | 'refused';
 
-/** The code is stable, and the message names the field and what to do. Nothing is half done. */
+/**
+ * An error of the bank library. `code` is stable, and the message names the offending field and
+ * what to do. Nothing is left half done.
+ */
 export class BankError extends Error {
   override readonly name = 'BankError';
   readonly code: BankErrorCode;
@@ -54,7 +57,10 @@ export class BankError extends Error {
   }
 }
 
-/** A message begins with the bank's own name for a field. These have another in requests, beyond underscores. */
+/**
+ * Maps the field names that prefix the library's error messages to those of the Bank service's
+ * requests. Lists only names that differ by more than hyphens and underscores.
+ */
 const REQUEST_FIELDS: ReadonlyMap<string, string> = new Map([
   ['start', 'start_day'],
   ['method', 'equal_principal'],
@@ -69,31 +75,46 @@ const REQUEST_FIELDS: ReadonlyMap<string, string> = new Map([
   ['reason', 'note.text'],
 ]);
 
-/** Gives the name that a field has in the requests of the service Bank. */
+/**
+ * Translates a field name of the library's error messages (`first-due`) to its name in the Bank
+ * service's requests (`first_due_day`).
+ */
 export function requestField(own: string): string {
   return REQUEST_FIELDS.get(own) ?? own.replaceAll('-', '_');
 }
 
-/** Undoes `requestField`, also for a field of a message within the request. */
+/**
+ * Translates a field of a Bank service request to the name in the library's error messages. The
+ * inverse of `requestField`, which also drops a `schedule.` or `terms.` prefix.
+ */
 export function ownField(path: string): string {
   const field = path.replace(/^(schedule|terms)\./, '');
   return [...REQUEST_FIELDS].find(([, one]) => one === field)?.[0] ?? field.replaceAll('_', '-');
 }
 
-/** Gives the error with another name for its field, if it begins with one. */
+/**
+ * Returns the error with the leading `field:` of its message translated by `nameOf`, or unchanged
+ * if it has none.
+ */
 export function renamed(error: BankError, nameOf: (field: string) => string): BankError {
   const message = error.message.replace(/^[a-z][a-z_.-]*(?=:)/, nameOf);
   return message === error.message ? error : new BankError(error.code, message);
 }
 
-/** Others kept changing what an order rests on. The same order may be sent again at once. */
+/**
+ * Optimistic concurrency gave up: concurrent changes kept invalidating what the operation had read.
+ * It is safe to retry at once.
+ */
 export class BusyError extends BankError {
   constructor(message: string) {
     super('refused', message);
   }
 }
 
-/** The ledger has refused something for a reason that the bank's own rules never bring about. */
+/**
+ * Returns the error for a booking that the ledger rejected: `account_blocked` for a frozen account,
+ * and otherwise the generic `refused`. `what` names the booking in the message.
+ */
 export function refused(what: string, results: readonly { readonly status: string }[]): BankError {
   const reason = reasonOf(results);
   const side = /^(debit|credit)_account_blocked$/.exec(reason)?.[1];
@@ -108,7 +129,10 @@ export function refused(what: string, results: readonly { readonly status: strin
 
 export class UnseenError extends BankError {}
 
-/** Accounts that must be there are missing from an answer. */
+/**
+ * Returns the error for accounts with this code that must exist but are missing from a response, as
+ * when the caller's access grant hides the code.
+ */
 export function unseen(code: number): BankError {
   return new UnseenError(
     'refused',
@@ -116,7 +140,7 @@ export function unseen(code: number): BankError {
   );
 }
 
-/** Gives the status of the member for whose sake a chain has failed. */
+/** Returns the status of the event that caused a linked chain to fail, or 'created' if none did. */
 export function reasonOf(results: readonly { readonly status: string }[]): string {
   const isReason = ({ status }: { status: string }) =>
     !['created', 'linked_event_failed'].includes(status);

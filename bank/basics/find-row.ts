@@ -1,10 +1,12 @@
 import type { AccountTransfer, AccountTransfersQuery, EvenkeelClient } from '../../client/index.ts';
 
-/** The row that is looked for is mostly among the first, so the first page is short. */
+/**
+ * Size of the first statement page. It is small, because the wanted row is usually among the first.
+ */
 const FIRST_ROWS = 8;
 const LATER_ROWS = 1_000;
 
-/** Gives the first row of an account's statement that passes the test. */
+/** Returns the first row of an account's statement that passes `test`, paging as needed. */
 export async function findRow(
   client: EvenkeelClient,
   account: bigint,

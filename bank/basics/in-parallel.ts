@@ -1,4 +1,7 @@
-/** Does the work for all items, with at most `atOnce` under way. After an error no more is begun. */
+/**
+ * Runs `work` for each item, at most `atOnce` concurrently. After an error it starts no more, waits
+ * for those running, and rethrows.
+ */
 export async function inParallel<Item>(
   items: readonly Item[],
   atOnce: number,

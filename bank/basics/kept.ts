@@ -1,9 +1,12 @@
 import { BorrowerCode, lowestWordsOf, NUMBERED_CODES, OwnCode, TransferCode } from './chart.ts';
 
-// The bank works a loan out from its rows, however old, so archiving leaves these on the servers.
-// Ordinary payments on current accounts and on cash are not among them.
+// The transfers that archiving must leave on the servers, because the bank recomputes a loan from
+// its whole history. Ordinary payments on current accounts and on cash are not among them.
 
-/** Keeps the transfers with these codes on accounts whose ids end in these 32 bits. Both ends count. */
+/**
+ * A rule that exempts transfers from archiving: those with a code in the code range, on accounts
+ * whose id's lowest 32 bits are in the account range. Both ranges are inclusive.
+ */
 export interface KeptRows {
   readonly accountFrom: number;
   readonly accountTo: number;
@@ -15,7 +18,10 @@ type Range = readonly [from: number, to: number];
 
 const ALL_CODES: Range = [0, 0xffff];
 const { repayment, backdatedDraw, backdatedRepayment, reversal, opening } = TransferCode;
-/** Orders on a credit line begin on the current account with these codes. */
+/**
+ * Ranges of the transfer codes with which a credit line's repayments, backdated corrections and
+ * reversals begin, on the borrower's current account.
+ */
 const ORDER_CODES: readonly Range[] = [0, NUMBERED_CODES].flatMap((offset): Range[] => [
   [repayment + offset, repayment + offset],
   [backdatedDraw + offset, backdatedRepayment + offset],
@@ -29,11 +35,15 @@ function rulesFor([first, last]: Range, [codeFrom, codeTo]: Range): KeptRows[] {
   });
 }
 
-/** Every horizon has these rules. None can be dropped later, so the ranges have room for new codes. */
+/**
+ * The transfers that the bank needs at any age, and that archiving therefore always keeps. A rule
+ * can't be dropped later, so the ranges leave space for new codes.
+ */
 export const KEPT_HISTORY: readonly KeptRows[] = [
   // Principal, interest and fees due, accrued interest, and corrections.
   ...rulesFor([1100, 1999], ALL_CODES),
-  // Memo accounts: credit, arrears, claims, the diary and the names. Deposits too (`IdEnd`).
+  // Memo accounts: credit, arrears, written-off claims, control records and names. Deposits too
+  // (`IdEnd`).
   ...rulesFor([9000, 9999], ALL_CODES),
   ...rulesFor([OwnCode.interestIncome, OwnCode.interestIncome], ALL_CODES),
   ...ORDER_CODES.flatMap((codes) => rulesFor([BorrowerCode.current, BorrowerCode.current], codes)),

@@ -14,15 +14,19 @@ const SHARED_FAULTS: readonly ClientErrorCode[] = [
 ];
 
 /**
- * False if the cluster or the connection has failed, as it would for any institution. A ledger's writers
- * can put anything into its diary, so every other error may come from one institution's books alone.
+ * Whether an error may be specific to one institution, so that a job can go on with the others.
+ * False for failures of the cluster or connection. Any other error may come from bad control
+ * records, which the ledger's writers can book.
  */
 export function isOfOneInstitution(error: unknown): error is Error {
   if (!(error instanceof ClientError)) return error instanceof Error;
   return !SHARED_FAULTS.includes(error.code);
 }
 
-/** True if the accounts and rows of one loan or deposit may have caused the error, which then stops no other. */
+/**
+ * Whether an error may be caused by the data of a single loan or deposit, so that a batch job can
+ * skip it and go on.
+ */
 export function isOfOneCustomer(error: unknown): error is Error {
   if (error instanceof ClientError) return error.code === 'invalid_argument';
   if (error instanceof BankError) return error.code !== 'release_too_old';

@@ -3,8 +3,8 @@ import type { CallOptions, EvenkeelClient, Topology } from '../../client/index.t
 const KNOWN = new WeakMap<object, Topology['units']>();
 
 /**
- * Gives the units for their ids and slots, which never change. A client asks only once, because a
- * topology also lists all ledgers.
+ * Returns the cluster's units, cached per client. Use only their ids and hash slots, which never
+ * change. Fetching the topology is costly, because it also lists all ledgers.
  */
 export async function unitsOf(
   client: Pick<EvenkeelClient, 'topology'>,

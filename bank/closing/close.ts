@@ -1,6 +1,10 @@
-// The ledger can't make a chain depend on an account's loans, deposits and holds. So a hold with a timeout
-// closes the account while they are read once more, and the chain that closes it for good begins by voiding
-// that hold. An opening creates its accounts before it looks at the current account, so one of the two sees the other.
+// Closes a customer's current account. The ledger can't make a chain conditional on the account
+// having no loans, deposits or holds, so there are 2 phases:
+// 1. A closing hold with a timeout closes the account temporarily, and the loans, deposits and
+//    holds are checked again.
+// 2. One chain voids that hold, pays out the balance and closes the account for good.
+// Opening a loan or deposit creates its accounts before it checks the current account, so in a race
+// one side always sees the other.
 import assert from 'node:assert/strict';
 import {
   AccountFlag,
@@ -31,31 +35,40 @@ import { obstaclesOf } from './obstacles.ts';
 export interface AccountClosing {
   /** The customer's party number. */
   readonly party: bigint;
-  /** This account of the same ledger gets the money. The default is the institution's cash. */
+  /**
+   * The account, in the same ledger, that receives the remaining balance. Defaults to the
+   * institution's cash account.
+   */
   readonly to?: bigint | undefined;
 }
 
 export interface ClosedAccount {
   readonly accountId: bigint;
-  /** The account was closed on this business day. */
+  /** The business day on which the account was closed. */
   readonly day: Day;
-  /** The closing has taken this much interest of an overdraft, and paid the rest to the account `to`. */
+  /** Final overdraft interest deducted before the payout, in minor units. */
   readonly interest: bigint;
   readonly paidOut: bigint;
   readonly to: bigint;
-  /** False if an earlier call has closed the account. The other fields are then those of that call. */
+  /** False if an earlier call closed the account. The other fields then describe that closing. */
   readonly isNew: boolean;
 }
 
 const WHAT = 'closing the account';
-/** An account whose closing broke off takes payments again after this time. */
+/**
+ * Timeout of the hold that temporarily closes an account. If the closing is interrupted, the
+ * account accepts payments again after it.
+ */
 const PAUSE_SECONDS = 60;
-/** Another closing, a block, the day's work or the end of the pause has come between. */
+/**
+ * Transfer statuses that mean a lost race, so the closing is retried: another closing, an account
+ * block, end-of-day processing or the temporary hold's expiry came first.
+ */
 const RACES = /^(exists|id_already_failed|pending_transfer_|debit_account_)/;
 
 /**
- * Posts the last interest of an overdraft, ends its limit, pays out the rest and closes the customer's
- * current account, all at once. A repeat changes nothing, and gives the same result.
+ * Closes a customer's current account. Atomically posts the last overdraft interest, removes the
+ * overdraft limit, pays out the rest and closes it. Idempotent: a retry returns the same result.
  */
 export async function closeAccount(
   institution: Institution,
@@ -67,7 +80,7 @@ export async function closeAccount(
   return untilBooked(WHAT, async () => {
     const account = await loadCurrent(institution, party);
     if (!isClosed(account)) {
-      // An order that is refused from the start does not disturb the account.
+      // Validate first, so that a closing that is bound to fail does not suspend the account.
       await transfersOf(institution, account.id, to);
       const result = await client.transfer(holdOf(institution, account.id, PAUSE_SECONDS));
       if (!result.ok && !RACES.test(result.status)) throw refused(WHAT, [result]);
@@ -84,14 +97,18 @@ export async function closeAccount(
       if (!isNew && !RACES.test(reasonOf(results))) throw refused(WHAT, results);
       return null;
     } catch (error) {
-      // If another call has ended the pause, then what was read may be of an account that it has closed.
+      // If another call has ended the temporary hold, it may have closed the account during our
+      // reads, so retry.
       if (!(error instanceof BankError) || (await release(institution, hold))) throw error;
       return null;
     }
   });
 }
 
-/** Gives the transfers that close the account as it is now, or throws why it can't be closed. */
+/**
+ * Returns the transfers that close the account in its current state, or throws the reason why it
+ * can't be closed.
+ */
 async function transfersOf(
   institution: Institution,
   accountId: bigint,

@@ -11,11 +11,17 @@ import { loansOf } from '../loans/of-borrower.ts';
 import { standingOfLine } from '../loans/standing.ts';
 import { nextVersion } from '../loans/version.ts';
 
-/** No index leads from an account to its holds, so this many of its newest rows are searched. */
+/**
+ * Maximum number of an account's newest statement rows that are searched for open holds, which have
+ * no index by account.
+ */
 const ROWS_MAX = 10_000;
 const HOLDS_NAMED_MAX = 100;
 
-/** Says in words what depends on a current account, each with what ends it. */
+/**
+ * Returns a message for each loan, deposit, hold or block that prevents closing a current account,
+ * with its remedy.
+ */
 export async function obstaclesOf(institution: Institution, account: Account): Promise<string[]> {
   const lists = [loansAgainst, depositsAgainst, holdsAgainst];
   return (await Promise.all(lists.map((list) => list(institution, account)))).flat();
@@ -26,7 +32,8 @@ async function loansAgainst(institution: Institution, { id }: Account): Promise<
   const found: string[] = [];
   for (const loan of await loansOf(institution, id >> 64n)) {
     const name = `loan ${loan.number}`;
-    // An imported loan has no grant, and begins with its first version.
+    // An imported loan has no transfer that grants its limit, and begins with its first version
+    // record.
     const isOpen = loan.contract.isImported
       ? (await nextVersion(loan)).number > 0
       : (await findGrant(loan)) !== undefined;
@@ -35,7 +42,7 @@ async function loansAgainst(institution: Institution, { id }: Account): Promise<
       continue;
     }
     const { undrawn, claim } = await readCredit(loan);
-    // A schedule goes on as if there had been no write-off.
+    // The schedule ignores a write-off, so its pay-off amount doesn't apply after one.
     const payOff = async () => (claim === null ? (await readSchedule(loan)).payOff : 0n);
     const owed = loan.contract.instalments ? await payOff() : (await standingOfLine(loan)).owed;
     if (claim) found.push(`${name} is written off with a claim of ${text(claim)} (have it paid)`);

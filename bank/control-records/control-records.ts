@@ -27,15 +27,21 @@ import {
 } from './entries.ts';
 import { hasFormOfRecord, recordsIn } from './records.ts';
 
+/** A closed business day: its cut-off timestamp in each unit, and its closing balances. */
 export interface ClosedDay {
   readonly day: Day;
-  /** A date that was missed shares the cut of this earlier one. Mostly it is the day itself. */
+  /**
+   * The day whose cut-off and balances this day uses. Usually `day` itself, but a missed date that
+   * is closed late can share those of an earlier day.
+   */
   readonly cutDay: Day;
   readonly epoch: number;
   readonly cuts: readonly Cut[];
-  /** Code 0 has what was on its way between units. */
+  /**
+   * Closing balances by account code. Code 0 holds the amounts that were in transit between units.
+   */
   readonly balances: readonly ClosingBalance[];
-  /** The diary took the entry at this time. */
+  /** Ledger timestamp of the control record that closed the day. */
   readonly enteredTimestamp: bigint;
 }
 
@@ -49,15 +55,25 @@ const SET_UP_CODES = [
   'version',
 ] as const;
 const DAY_CODES = ['closed', 'cut', 'closingBalance', 'worked'] as const;
-/** No chain has more members, so its timestamps lie no further apart. */
+/**
+ * Maximum length of a linked chain. Its transfers have consecutive timestamps, so this also bounds
+ * their distance.
+ */
 const CHAIN_MAX = 8_190n;
 
-/** Every diary is in this unit, like all transfers between two spread accounts. */
+/**
+ * Returns the unit that stores every institution's control records: transfers between two spread
+ * (sharded) accounts are all booked there.
+ */
 export function controlUnitOf(units: Topology['units']): number {
   return unitOfAccount(units, ownAccountId(1, OwnCode.diary));
 }
 
-/** Gives a page's rows in the order of booking, with those that are not the bank's. */
+/**
+ * Returns the transfers of one page of an institution's control records (a day's, or
+ * `SET_UP_PAGE`), in booking order. Includes those that other programs booked on the control
+ * account.
+ */
 export async function readPage(
   client: EvenkeelClient,
   unit: number,
@@ -67,7 +83,7 @@ export async function readPage(
   const query = { ledger, userData64: pageKey(ledger, page) };
   const read = (more: TransferQuery) =>
     Array.fromAsync(client.queryTransfers({ ...query, ...more, unit }));
-  // Up to the horizon a search must name a code that is kept.
+  // Up to the archive horizon, a query must name a code that archiving keeps.
   const around = async (horizon: bigint): Promise<Transfer[]> => {
     try {
       const codes = horizon === 0n ? [] : page === SET_UP_PAGE ? SET_UP_CODES : DAY_CODES;
@@ -80,21 +96,30 @@ export async function readPage(
     }
   };
   const found = await around(0n);
-  // Any transfer may have such user data by chance.
+  // An unrelated transfer may have the same user data by chance.
   return found.filter(({ debitAccountId }) => hasOwnId(debitAccountId, ledger, OwnCode.diary));
 }
 
-/** Reads and writes what an institution keeps beside money. */
+/**
+ * Reads and writes an institution's control records: transfers of 0 that store its settings,
+ * product terms and closed days in the ledger.
+ */
 export class ControlRecords {
   readonly accountId: bigint;
   readonly #books: Books;
   readonly #ledger: number;
   readonly #unit: number;
-  /** A closed day never changes, so each is read once. */
+  /** Cache of closed days, which never change. */
   readonly #closed = new Map<Day, Promise<ClosedDay>>();
-  /** `since` has come across the pages of these closed days, and `closed` has yet to need them. */
+  /**
+   * Control records of closed days that `since` has already read, by day. `closed` takes them from
+   * here to save a query.
+   */
   readonly #pages = new Map<Day, readonly Transfer[]>();
-  /** The timestamps of the entries around the last close whose chain was looked for. */
+  /**
+   * Timestamps of the genuine control records near the last day-close record whose chain had to be
+   * read. Saves `#genuine` reading that range again.
+   */
   #around: ReadonlySet<bigint> = new Set();
 
   constructor(books: Books, ledger: number, accountId: bigint, units: Topology['units']) {
@@ -104,12 +129,15 @@ export class ControlRecords {
     this.#unit = controlUnitOf(units);
   }
 
-  /** So many closed days are in memory. */
+  /** Number of closed days cached in memory. */
   get keptDays(): number {
     return this.#closed.size + this.#pages.size;
   }
 
-  /** Enters all of these and books the transfers, or does nothing, and only once for a `day` and `name`. */
+  /**
+   * Atomically books control records together with `transfers`. Idempotent: `day` and `name` are
+   * the key.
+   */
   enter(
     day: Day,
     name: string,
@@ -125,23 +153,31 @@ export class ControlRecords {
     return bookOnce(this.#books, once, first!, [...others, ...transfers]);
   }
 
-  /** Gives a page's entries in the order of booking. */
+  /**
+   * Returns the bank's control records of one page (a day's, or `SET_UP_PAGE`), in booking order.
+   */
   async page(page: Day): Promise<Transfer[]> {
     return this.#believed(await this.rowsOf(page));
   }
 
-  /** See `readPage`. */
+  /**
+   * Returns the transfers of one page of control records (a day's, or `SET_UP_PAGE`) in booking
+   * order, including those that other programs booked.
+   */
   rowsOf(page: Day): Promise<Transfer[]> {
     return readPage(this.#books.client, this.#unit, this.#ledger, page);
   }
 
-  /** Gives the day of the newest entry with this code, or null if there is none. */
+  /**
+   * Returns the last day recorded as closed, or as fully processed (`worked`), or null if there is
+   * none.
+   */
   async newest(code: typeof TransferCode.closed | typeof TransferCode.worked): Promise<Day | null> {
     return (await this.newestEntry(code))?.userData32 ?? null;
   }
 
   async newestEntry(code: number): Promise<Transfer | undefined> {
-    // The newest row is mostly the bank's.
+    // The newest row is usually the bank's, so try a single row first.
     for (const query of [{ limit: 1 }, {}]) {
       let isEmpty = true;
       for await (const row of this.#rows({ ...query, code, reversed: true })) {
@@ -153,12 +189,18 @@ export class ControlRecords {
     return undefined;
   }
 
-  /** The query must find whole chains. */
+  /**
+   * Returns the bank's control records that match the query. The query must match whole chains,
+   * because a record is recognized by the first transfer of its chain.
+   */
   async entries(query: AccountTransfersQuery): Promise<Transfer[]> {
     return this.#believed(await Array.fromAsync(this.#rows(query)));
   }
 
-  /** Gives the rows of this time that the bank has not booked, and does not believe. */
+  /**
+   * Returns the transfers that other programs booked on the control account in this time range. The
+   * bank ignores them.
+   */
   async strays(range: Pick<AccountTransfersQuery, 'from' | 'to'>): Promise<Transfer[]> {
     const rows = await Array.fromAsync(this.#rows(range));
     const believed = new Set(await this.#believed(rows));
@@ -166,14 +208,14 @@ export class ControlRecords {
   }
 
   /**
-   * Gives all entries from this time on, and the time from which to read on. The days that they close
-   * need no further read.
+   * Returns all control records from timestamp `from` on, and the timestamp at which to continue.
+   * Caches the records of the days that they close.
    */
   async since(from: bigint): Promise<{ entries: Transfer[]; next: bigint }> {
     const rows = await Array.fromAsync(this.#rows({ from }));
     const entries = await this.#believed(rows);
     const pages = Map.groupBy(entries, ({ userData64 }) => userData64);
-    // A close begins its chain, so the cuts and balances of its page come after it.
+    // The close record is the first of its chain, so the day's cuts and balances were read too.
     for (const { code, userData32: day } of entries) {
       const page = code === TransferCode.closed && pages.get(pageKey(this.#ledger, day));
       if (page && !this.#closed.has(day)) this.#pages.set(day, page);
@@ -181,7 +223,10 @@ export class ControlRecords {
     return { entries, next: (rows.at(-1)?.bookedTimestamp ?? from - 1n) + 1n };
   }
 
-  /** Rejects with `day_not_closed` if the day is not. */
+  /**
+   * Returns a closed day's cut-off timestamps and balances. Rejects with `day_not_closed` if the
+   * day is not closed.
+   */
   closed(day: Day): Promise<ClosedDay> {
     const known = this.#closed.get(day);
     if (known !== undefined) return known;
@@ -191,16 +236,22 @@ export class ControlRecords {
     return reading;
   }
 
-  /** Whatever the unit booked up to this time lies in the closed day, or before it. */
+  /**
+   * Returns a closed day's cut-off timestamp in a unit. All that the unit booked up to and
+   * including it belongs to that day or an earlier one.
+   */
   async cutOf(day: Day, unit: number): Promise<bigint> {
     return (await this.closed(day)).cuts.find((cut) => cut.unit === unit)!.timestamp;
   }
 
-  /** Gives the day, from `first` to `last`, in which a unit booked something. All but `last` must be closed. */
+  /**
+   * Returns the business day to which a unit's timestamp belongs, by binary search from `first` to
+   * `last`. All of these days except `last` must be closed.
+   */
   async dayOf(unit: number, timestamp: bigint, first: Day, last: Day): Promise<Day> {
     let [low, high] = [first, last];
     while (low < high) {
-      // Most questions are about the last day, so that is tried first.
+      // Most timestamps are of the last day, so try that first.
       const middle = high === last ? high - 1 : (low + high) >> 1;
       if (timestamp <= (await this.cutOf(middle, unit))) high = middle;
       else low = middle + 1;
@@ -215,7 +266,11 @@ export class ControlRecords {
     return this.#books.client.statement(this.accountId, { ...query, ...own });
   }
 
-  /** The close of a missed date is a member of an earlier date's chain, which the rows may lack. */
+  /**
+   * Filters rows down to the control records that the bank itself booked. A missed date's close
+   * record sits inside an earlier date's chain, so that chain is read if its start is missing from
+   * `rows`.
+   */
   async #believed(rows: readonly Transfer[]): Promise<Transfer[]> {
     const records = new Set(recordsIn(rows));
     for (const row of rows) {
@@ -241,7 +296,7 @@ export class ControlRecords {
         `day: ${formatDay(day)} is not closed; 'evenkeel day status' names the last one that is`,
       );
     const { cutDay, epoch } = closingOf(entry);
-    // Two days that named each other would wait for each other for ever.
+    // Two days that referred to each other's cut would deadlock here.
     if (cutDay > day)
       throw new BankError(
         'refused',

@@ -1,3 +1,7 @@
+// Encodes and decodes control records: transfers of 0 between an institution's two control
+// accounts, whose user data stores its settings and closed days. `userData64` holds the ledger and
+// a page number (`pageKey`), so that one index lookup finds all records of a page.
+
 import type { NewTransfer, Note, Transfer } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
 import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
@@ -7,11 +11,15 @@ import { partsOfRules } from '../interest/deposit-rules.ts';
 import { DEBTS, EARLY, type LateRules, ROUNDINGS, type Terms } from '../interest/terms.ts';
 
 /**
- * The diary's entries are transfers of 0 between its two accounts. `userData64` names the ledger and
- * the page, so that the books' index finds a page. Each closed day has a page; the set-up has page 0.
+ * The page (group of control records) that holds an institution's settings. Each closed day has its
+ * own page, numbered by the day.
  */
 export const SET_UP_PAGE = 0;
 
+/**
+ * The content of a control record, which is stored as a transfer of 0. `page` groups the records
+ * that are read together.
+ */
 export interface Entry {
   readonly code: number;
   readonly page: Day;
@@ -20,34 +28,51 @@ export interface Entry {
   readonly note?: Note;
 }
 
-/** A unit was cut at this time, which belongs to the closed day. */
+/** A business day's cut-off in one unit: the last ledger timestamp that belongs to the day. */
 export interface Cut {
   readonly unit: number;
   readonly timestamp: bigint;
 }
 
-/** The accounts of one code had this many more posted debits than credits at the cut. */
+/**
+ * Posted debits minus posted credits of all accounts with one code, at a business day's cut-off.
+ */
 export interface ClosingBalance {
   readonly code: number;
   readonly balance: bigint;
 }
 
-/** No file can name this product. */
+/**
+ * A reserved product number that no institution can define. It has deliberately invalid terms,
+ * which stop release 0.2.0 from processing an institution that it would get wrong.
+ */
 export const GUARD_PRODUCT = 0;
 
 const TEXT_BYTES = 16;
-/** The parts of a notice to earlier releases have this place, which no part of a zone's name has. */
+/**
+ * The chunk index (`userData32`) of time-zone records that hold an upgrade notice for release
+ * 0.2.0. No chunk of a real zone name has it.
+ */
 const NOTICE = 0xffff_ffff;
-/** A rate's sign is this bit of the day count's byte, so that earlier releases fail on it. */
+/**
+ * Set in the day-count byte of stored terms if the rate is negative. A release without negative
+ * rates then fails on an unknown day count.
+ */
 const NEGATIVE = 0x80;
-/** The rounding `even` sets this bit there, for the same reason. */
+/**
+ * Set in the day-count byte of stored terms if the rounding is `even`. A release without that
+ * rounding then fails on an unknown day count, instead of rounding wrongly.
+ */
 const EVEN = 0x40;
 
 /**
- * Version 1 has loans with numbers, and version 2 the revised rules of schedules (schedule/amortization.ts),
- * deposits, closed years and all that services a loan. Version 3 has the amended rules of late charges
- * and new terms, overdrafts, and deposits that renew or were imported. An institution without an entry
- * has version 0.
+ * The highest version of an institution's stored data that this release supports.
+ * - 0: no version record.
+ * - 1: numbered loans.
+ * - 2: version 2 of the schedule rules (schedule/amortization.ts), deposits, year-end closing and
+ *   loan servicing.
+ * - 3: version 3 of the rules for late charges and new terms, overdrafts, and renewing or imported
+ *   deposits.
  */
 export const BOOKS_VERSION = 3;
 
@@ -72,7 +97,10 @@ export function transferOf(
   };
 }
 
-/** The newest of these holds. Once one is fixed, the first day can't be corrected any more. */
+/**
+ * Returns the control record that sets an institution's first business day. The newest such record
+ * applies. After one with `isFixed`, the first day can't be corrected.
+ */
 export function openingEntry(firstDay: Day, isFixed: boolean): Entry {
   const userData128 = isFixed ? 1n : 0n;
   return { code: TransferCode.opening, page: SET_UP_PAGE, userData32: firstDay, userData128 };
@@ -92,7 +120,10 @@ export function timeZoneEntries(timeZone: string): Entry[] {
   });
 }
 
-/** `page` is the set-up page, in the order of booking. The newest name holds. */
+/**
+ * Decodes an institution's time zone from its set-up control records, given in booking order. The
+ * newest name applies.
+ */
 export function timeZoneOf(
   page: readonly Pick<Transfer, 'code' | 'userData32' | 'userData128'>[],
 ): string {
@@ -107,8 +138,9 @@ export function timeZoneOf(
 }
 
 /**
- * From the lowest bit on: 32 bits each for rate and product, a byte for each other choice, and 16 bits
- * for the days of grace plus 1.
+ * Encodes a product's terms as a control record. `userData128` has, from the lowest bit up: 32 bits
+ * each for the rate and the product, a byte for each enumerated choice, and 16 bits for `graceDays`
+ * + 1.
  */
 export function termsEntry(terms: Terms): Entry {
   const {
@@ -133,11 +165,17 @@ export function termsEntry(terms: Terms): Entry {
   return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
 }
 
-/** The late fee stands above these in `userData128`. */
+/**
+ * Bit layout of the `userData128` of a late-payment rules record. The late fee is in the bits above
+ * these fields.
+ */
 const LATE_FIELDS = { penaltyRate: 24, feeDays: 14, nonAccrualDays: 14 } as const;
 const LATE_FEE_SHIFT = 52n;
 
-/** The rules of a deposit product, or those for arrears, follow the terms. */
+/**
+ * Returns the control records of a product's terms: the terms record, followed by any deposit rules
+ * and late-payment rules.
+ */
 export function termsEntries(terms: Terms): Entry[] {
   const { deposit, late } = terms;
   const parts = deposit === undefined ? [] : partsOfRules(deposit);
@@ -153,7 +191,10 @@ export function lateRulesOf({ userData128 }: Pick<Entry, 'userData128'>): LateRu
   return { ...unpack(LATE_FIELDS, userData128), fee: userData128 >> LATE_FEE_SHIFT };
 }
 
-/** Says that the rate of the terms before it counts from their day, although a later one was open. */
+/**
+ * Returns the control record that marks the preceding terms as backdated: their rate applies from
+ * their own, already closed day, although `today` was the open day.
+ */
 export function backdatedEntry(today: Day): Entry {
   return { code: TransferCode.backdated, page: SET_UP_PAGE, userData32: today, userData128: 0n };
 }
@@ -176,26 +217,38 @@ export function termsOf({
   };
 }
 
-/** Terms of `GUARD_PRODUCT` in which no choice is valid: an earlier release can't compute with them. */
+/**
+ * Returns a control record with deliberately invalid terms for `GUARD_PRODUCT`, so that release
+ * 0.2.0 fails instead of computing wrong interest.
+ */
 export function guardEntry(from: Day): Entry {
   const userData128 = 0xff_ffff_ffffn << 64n;
   return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
 }
 
-/** Release 0.2.0 reads this as the end of the zone's name, so it refuses to close a day and prints it. */
+/**
+ * Returns control records with an upgrade notice. Release 0.2.0 reads it as the end of the time
+ * zone's name, so it refuses to close a day and prints the text.
+ */
 export function noticeEntries(): Entry[] {
   const text =
     ' (this release would overlook the numbered loans of this institution; upgrade evenkeel, and close the day again)';
   return timeZoneEntries(text).map((entry) => ({ ...entry, userData32: NOTICE }));
 }
 
-/** From version 2 on, `day` was open when the entry was made. */
+/**
+ * Returns the control record that raises the version of an institution's stored data. From version
+ * 2 on, `day` is the business day that was open at the time.
+ */
 export function versionEntry(version: number, day: Day = 0): Entry {
   const code = TransferCode.version;
   return { code, page: SET_UP_PAGE, userData32: version, userData128: BigInt(day) };
 }
 
-/** Says that a day is closed by the cut of this epoch, which stands on the page of `cutDay`. */
+/**
+ * Returns the control record that closes a day, using the trial balance of `epoch`. The cut-off
+ * timestamps and balances are stored with the records of `cutDay`.
+ */
 export function closedEntry(day: Day, cutDay: Day, epoch: number): Entry {
   return {
     code: TransferCode.closed,
@@ -218,7 +271,10 @@ export function cutsOf(page: readonly Transfer[]): Cut[] {
   return entries.map(({ userData32: unit, userData128: timestamp }) => ({ unit, timestamp }));
 }
 
-/** The balance is written in two's complement. */
+/**
+ * Returns the control record with one account code's closing balance on the day `page`, in two's
+ * complement.
+ */
 export function balanceEntry(page: Day, { code, balance }: ClosingBalance): Entry {
   return {
     code: TransferCode.closingBalance,
@@ -236,7 +292,10 @@ export function balancesOf(page: readonly Transfer[]): ClosingBalance[] {
   }));
 }
 
-/** Says that the day's totals and charges are all booked. */
+/**
+ * Returns the control record that marks a day's end-of-day processing as complete: all interest
+ * totals and charges are booked.
+ */
 export function workedEntry(day: Day): Entry {
   return { code: TransferCode.worked, page: day, userData32: day, userData128: 0n };
 }

@@ -1,5 +1,6 @@
-// In a ledger that is not reserved, any writer can book on the diary's accounts. All releases begin
-// each chain of entries with a derived id, so the bank believes no other.
+// Separates the bank's control records from foreign ones. In a ledger that is not reserved, any
+// writer can book on the control accounts. All releases begin each chain of records with a derived
+// id, so the bank trusts no other chain.
 import { type Transfer, TransferFlag } from '../../client/index.ts';
 import {
   hasOwnId,
@@ -14,20 +15,26 @@ import { derivedId, isDerivedFrom } from '../basics/derived-id.ts';
 type Row = TransferFields & Pick<Transfer, 'id' | 'timestamp'>;
 
 /**
- * An id that is derived from day 0 is a bare hash of 80 bits. Many programs have ids of 64 bits, and so
- * has one such hash in 65,536, so these few are worked out exactly.
+ * Ids below this fit in 64 bits, as those of many other programs do. The ids of set-up records are
+ * bare 80-bit hashes, so 1 in 65,536 is this short too. A short id is therefore checked against the
+ * exact list from `shortIdsOf`.
  */
 const SHORT_ID_END = 2n ** 64n;
-/** The names count the entries before them, and are tried up to this count. */
+/**
+ * Number of sequence numbers that `shortIdsOf` tries in idempotency keys such as "terms after 3".
+ */
 const COUNT_MAX = 10_000;
 const shortIds = new Map<number, readonly bigint[]>();
 
-/** Gives those of a diary's rows that the bank has booked. They must be whole chains, in the order of booking. */
+/**
+ * Returns the rows of the control account that the bank itself booked. The rows must be whole
+ * chains, in booking order.
+ */
 export function recordsIn<Some extends Row>(rows: readonly Some[]): Some[] {
   const records: Some[] = [];
   for (const row of rows) {
     const last = records.at(-1);
-    // The members of a chain have timestamps that follow each other.
+    // The transfers of a chain have consecutive timestamps.
     const isMember =
       last?.timestamp === row.timestamp - 1n && (last.flags & TransferFlag.linked) !== 0;
     if (hasFormOfRecord(row) && (isMember || isHead(row))) records.push(row);
@@ -52,7 +59,10 @@ function isHead({ id, code, ledger, userData32 }: Row): boolean {
   return (id >> 80n) % BigInt(DAY_MS) === 0n;
 }
 
-/** Gives the few ids of 64 bits that the bank derives for a ledger's set-up. All releases use these names. */
+/**
+ * Returns the few ids derived for a ledger's set-up records that happen to fit in 64 bits. All
+ * releases derive them from the names listed here.
+ */
 function shortIdsOf(ledger: number): readonly bigint[] {
   let ids = shortIds.get(ledger);
   if (ids === undefined) {

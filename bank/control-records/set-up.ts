@@ -10,38 +10,56 @@ import { recordsIn } from './records.ts';
 export interface EnteredTerms {
   readonly terms: Terms;
   readonly timestamp: bigint;
-  /** The terms were for a closed day, and this one was open. */
+  /** For backdated terms, the business day that was open when they were entered. Otherwise null. */
   readonly backdatedOn: Day | null;
 }
 
-/** The set-up page says this, with all its corrections applied. */
+/**
+ * An institution's settings, decoded from its set-up control records with all corrections applied.
+ */
 export interface SetUp {
   readonly firstDay: Day;
-  /** These first days were corrected. */
+  /** Earlier values of `firstDay`, which corrections have replaced. */
   readonly formerFirstDays: readonly Day[];
-  /** A close has fixed the first day. Those of earlier releases did not. */
+  /**
+   * True once the first day can't be corrected any more, as after the first day close. Closes by
+   * earlier releases did not set this.
+   */
   readonly isFixed: boolean;
   readonly timeZone: string;
-  /** See `BOOKS_VERSION`. */
+  /**
+   * Version of the institution's stored data, from 0 to `BOOKS_VERSION`. It decides which features
+   * and loan rules apply.
+   */
   readonly version: number;
-  /** This entry has brought version 2. */
+  /** The control record that upgraded the institution to version 2, if any. */
   readonly revision: Transfer | undefined;
-  /** This entry has brought version 3. */
+  /** The control record that upgraded the institution to version 3, if any. */
   readonly amendment: Transfer | undefined;
-  /** In the order of booking. */
+  /** All product terms ever entered, in booking order. */
   readonly entered: readonly EnteredTerms[];
-  /** Each deposit product has these rules in one of its terms, with the tax's code if any has it. */
+  /**
+   * The rules of each deposit product, by product number. Taken from one of its terms, preferring
+   * those that name a tax account code.
+   */
   readonly deposits: ReadonlyMap<number, DepositRules>;
   /**
-   * The next opening entry and the next terms are entered under these names. So of two changes that
-   * rest on the same reading of the page, the ledger books only the first. The names count strays
-   * too, as earlier releases do.
+   * Idempotency key for the next opening record. It contains the count of such records, so of 2
+   * changes based on the same read only the first is booked (optimistic concurrency). The count
+   * includes foreign records, as in earlier releases.
    */
   readonly nextOpening: string;
+  /**
+   * Idempotency key for the next terms record. It contains the count of such records, so of 2
+   * changes based on the same read only the first is booked.
+   */
   readonly nextTerms: string;
 }
 
-/** `rows` are those of the page in the order of booking, and must have the opening. */
+/**
+ * Decodes an institution's settings from the transfers of its set-up page, given in booking order.
+ * They must include an opening record.
+ */
 export function setUpOf(rows: readonly Transfer[]): SetUp {
   const page = recordsIn(rows);
   const countOf = (code: number) => rows.filter((row) => row.code === code).length;
@@ -62,7 +80,8 @@ export function setUpOf(rows: readonly Transfer[]): SetUp {
       entered.push({ terms, timestamp: entry.timestamp, backdatedOn });
     }
     if (entry.code !== TransferCode.opening) continue;
-    // Terms of the first day go back with it. If it moves forward, they are in force anyway.
+    // If the first day moves back, its terms move with it. If it moves forward, they are in force
+    // anyway.
     const [was, from] = [openings.at(-1)?.userData32 ?? 0, entry.userData32];
     if (from < was)
       entered = entered.map((one) =>
@@ -92,8 +111,9 @@ export function setUpOf(rows: readonly Transfer[]): SetUp {
 }
 
 /**
- * `days` has the day from which each of the entered terms was in force. A backdated rate reaches up to
- * the product's next terms, and is in force itself only if there were none.
+ * Splits the entered product terms into those in force, sorted by day, and backdated rates.
+ * `days[i]` is the day on which `entered[i]` took effect. A backdated rate covers the past up to
+ * the product's next terms, and also stays in force only if there were none.
  */
 export function termsInForce(
   entered: readonly EnteredTerms[],

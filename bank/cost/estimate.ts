@@ -1,36 +1,53 @@
-/** Prices are in any one currency. They are the user's own, and never stand in a ledger. */
+/**
+ * The user's infrastructure prices for a cost estimate, in any one currency. They are never stored
+ * in a ledger.
+ */
 export interface Prices {
   readonly coreHour: number;
   readonly gbMonth: number;
-  /** Accounts and transfers are kept for this long. */
+  /** Retention period of accounts and transfers, in years. */
   readonly years: number;
 }
 
-/** The books say this of a loan. */
+/**
+ * Counts of what the ledger stores for one loan, as input for estimating its infrastructure cost.
+ */
 export interface Footprint {
-  /** The loan has been there for this many closed days, and was read once for each. */
+  /**
+   * Business days closed since the loan began. End-of-day processing reads the loan once for each.
+   */
   readonly closedDays: number;
   readonly accounts: number;
   readonly transfers: number;
-  /** Up to this timestamp, transfers that only the current account has are archived and not counted. */
+  /**
+   * The archive horizon, if reading met it. Transfers up to this timestamp that touch only the
+   * current account are archived and not counted.
+   */
   readonly horizon?: bigint;
-  /** The institution has booked this many totals and entries of its diary since the loan began. */
+  /**
+   * Daily interest totals and control records booked since the loan began. All the institution's
+   * loans share their cost.
+   */
   readonly commonTransfers: number;
   readonly institutionLoans: number;
   readonly clusterLoans: number;
 }
 
-/** The running cluster gives these figures, all servers together. */
+/** Resource usage and capacity measured on the running cluster, summed over all servers. */
 export interface Measured {
   readonly cpuSecondsPerRow: number;
   readonly cpuSecondsPerReading: number;
-  /** An account or a transfer takes this much in all copies of books and audit log. */
+  /**
+   * Disk bytes per account or transfer, summed over all replicas of the books and the audit log.
+   */
   readonly bytesPerRow: number;
   readonly cores: number;
   readonly diskBytes: number;
 }
 
-/** A loan has used this much, or has this share. The costs are in the currency of the prices. */
+/**
+ * The CPU time and disk space attributed to a loan, and their costs in the currency of the prices.
+ */
 export interface Bill {
   readonly cpuSeconds: number;
   readonly cpuCost: number;
@@ -40,9 +57,12 @@ export interface Bill {
 }
 
 export interface Estimate {
-  /** The loan's bytes are paid for all the years of keeping. */
+  /** Cost by what the loan used. Its disk space is priced for the whole retention period. */
   readonly used: Bill;
-  /** The share of all cores and disks is paid for the loan's days, the open one included. */
+  /**
+   * Cost as the loan's equal share of all cores and disks, for each of its business days including
+   * the open one.
+   */
   readonly share: Bill;
 }
 

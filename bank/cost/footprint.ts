@@ -4,7 +4,10 @@ import type { Loan } from '../loans/loan.ts';
 import { loanNumberOf } from '../statements/line.ts';
 import type { Footprint } from './estimate.ts';
 
-/** Counts what the books hold for a loan. A trial balance counts the loans, and nothing is booked. */
+/**
+ * Counts the accounts and transfers stored for a loan, for a cost estimate. Takes a trial balance
+ * to count all loans, and books nothing.
+ */
 export async function footprintOf(loan: Loan): Promise<Footprint> {
   const { institution, contract } = loan;
   const { client, ledger } = institution;
@@ -33,7 +36,7 @@ export async function footprintOf(loan: Loan): Promise<Footprint> {
     count(client.statement(institution.own('interestIncome'), { from, code: TransferCode.total })),
     ...own.map(read),
   ]);
-  // The account that stops earlier releases has the code of a loan.
+  // The dummy account that stops release 0.2.0 has a loan's code, and must not be counted.
   const guards = Number(institution.version > 0);
   return {
     closedDays: today - contract.firstDay,
@@ -52,7 +55,10 @@ async function count(rows: AsyncIterable<AccountTransfer>): Promise<number> {
   return found;
 }
 
-/** A ledger without a diary is no institution, whatever codes its accounts have. */
+/**
+ * Counts the loans in a trial balance. Skips ledgers without a control account, which are not
+ * institutions whatever codes they use.
+ */
 function loansIn(ledgers: TrialBalance['ledgers']): number {
   return ledgers
     .filter(({ codes }) => codes.some(({ code }) => code === OwnCode.diary))

@@ -4,27 +4,34 @@ import { BankError } from '../basics/error.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Measured } from './estimate.ts';
 
-/** Gives the view of each server of the cluster, once. It rejects if one is silent. */
+/**
+ * Fetches the topology, with resource usage, from every server of the cluster. Rejects if a server
+ * doesn't respond.
+ */
 export type AskServers = () => Promise<readonly Topology[]>;
 
 const READING_MS = 1_000;
 const PAGE_ROWS = 2_048;
 
 /**
- * Measures what the servers take for a row of the books, and for reading a loan as a day's work does.
- * A server can't tell whom it works for, so both figures include all else that it does.
+ * Measures the cluster's CPU and disk use per stored row, and the CPU time to read one loan as
+ * end-of-day processing does. A server can't attribute its usage to callers, so the results include
+ * all its other work.
  */
 export async function measure(loan: Loan, ask: AskServers): Promise<Measured> {
   const before = await ask();
   const rates = ratesOf(before, loan.unit);
   const readings = await readLoans(loan);
   const cpuUs = sum(await ask(), 'cpuUs') - sum(before, 'cpuUs');
-  // A server that has restarted meanwhile counts from 0 again.
+  // A server has restarted and reset its counter, so measure again.
   if (cpuUs < 0) return measure(loan, ask);
   return { ...rates, cpuSecondsPerReading: cpuUs / 1e6 / readings };
 }
 
-/** Works out the figures of the whole cluster for the rows of one unit. */
+/**
+ * Computes the cluster's CPU and disk use per row, and its capacity, from each server's report.
+ * `unit` determines the number of replicas.
+ */
 export function ratesOf(
   views: readonly Topology[],
   unit: number,
@@ -37,7 +44,7 @@ export function ratesOf(
       'nothing_measured',
       'the servers have booked no transfer since they started, so the cost of one is unknown; try again after some load',
     );
-  // Servers with one host share its cores and its disk.
+  // Servers on one host share its cores and its disk.
   const machines = [...new Map(views.map((view) => [hostOf(view), view])).values()];
   return {
     cpuSecondsPerRow: sum(views, 'cpuUs') / 1e6 / booked,
@@ -47,7 +54,10 @@ export function ratesOf(
   };
 }
 
-/** Reads the institution's loans in the loan's unit round and round, and counts the readings. */
+/**
+ * Repeatedly scans the institution's loans in this loan's unit for `READING_MS`, and returns the
+ * number read, at least 1.
+ */
 async function readLoans({ institution, unit, contract }: Loan): Promise<number> {
   const { client, controlRecords, ledger } = institution;
   const lastClosed = (await institution.today()) - 1;

@@ -14,7 +14,7 @@ export function isClosed({ flags }: Account): boolean {
   return (flags & AccountFlag.closed) !== 0;
 }
 
-/** Throws `account_closed` if the customer has a current account, and that is closed. */
+/** Throws `account_closed` if the customer's current account exists and is closed. */
 export function assertOpen(field: string, current: Account | undefined): void {
   if (current === undefined || !isClosed(current)) return;
   throw new BankError(
@@ -24,8 +24,8 @@ export function assertOpen(field: string, current: Account | undefined): void {
 }
 
 /**
- * Gives the bank's hold that keeps an account closed, which is never archived. Gives null if the account
- * is open again by now, and throws if another program has closed it.
+ * Returns the bank's pending transfer that keeps a current account closed, which is never archived.
+ * Returns null if the account has been reopened meanwhile, and throws if another program closed it.
  */
 export async function closingOf(
   institution: Institution,
@@ -45,7 +45,10 @@ export async function closingOf(
   );
 }
 
-/** Ends the hold. Gives false if it had ended. */
+/**
+ * Reopens an account by voiding the pending transfer that closes it. Returns false if that was no
+ * longer pending.
+ */
 export async function release({ client, clock }: Institution, closing: Transfer): Promise<boolean> {
   const result = await client.transfer(voidOf(closing, { id: clock.newId() }));
   if (result.ok || result.status.startsWith('pending_transfer_')) return result.ok;

@@ -16,28 +16,36 @@ import { parseName } from '../names/name.ts';
 import { assertOpen, closingOf, isClosed, release } from './closed.ts';
 
 export interface NewCurrentAccount {
-  /** The customer's party number. All accounts of a customer have it, and so lie in one unit. */
+  /**
+   * The customer's party number: the high 64 bits of all the customer's account ids, which places
+   * them in one unit.
+   */
   readonly party: bigint;
-  /** An IBAN or account number, as people write it. */
+  /**
+   * An IBAN or account number to register for the account. Case, spaces and hyphens are ignored.
+   */
   readonly name?: string | undefined;
-  /** Opens the account again if `closeAccount` has closed it. Without this, a closed account is refused. */
+  /**
+   * Whether to reopen an account that `closeAccount` has closed. Otherwise a closed account causes
+   * `account_closed`.
+   */
   readonly reopen?: boolean | undefined;
 }
 
 export interface OpenedAccount {
   readonly accountId: bigint;
-  /** The name as it is stored, or null if none was given. */
+  /** The normalized IBAN or account number, or null if none was given. */
   readonly name: string | null;
-  /** False if the account and its name were there before. */
+  /** False if the call changed nothing, because the account was already open with that name. */
   readonly isNew: boolean;
 }
 
-/** Higher parties belong to the ledger itself. */
+/** The highest party number of a customer. Higher ones are reserved by the ledger. */
 const PARTY_MAX = 2n ** 64n - 3n;
 
 /**
- * Opens the customer's current account, which loans and deposits pay into and collect from, and gives it
- * its name. A repeated call changes nothing, and completes a call that broke off.
+ * Opens the customer's current account, which loans and deposits pay into and collect from, and
+ * registers its IBAN or account number. Idempotent: a retry completes an interrupted call.
  */
 export async function openAccount(
   institution: Institution,
@@ -69,7 +77,11 @@ export async function openAccount(
   return { accountId, name, isNew: known === undefined || isReopened || claim?.isNew === true };
 }
 
-/** Gives the usual id of a borrower's principal, and the spare one. One borrower's tells no other's. */
+/**
+ * Returns the usual id of a borrower's principal account, and the fallback id for when another
+ * ledger has taken it. The fallback id is salted with the institution's secret, and reveals nothing
+ * about other borrowers' ids.
+ */
 export function principalIdsOf({ ledger, secret }: Institution, party: bigint): [bigint, bigint] {
   const usual = borrowerAccountId(ledger.number, party, BorrowerCode.principal);
   const key = hash(
@@ -80,7 +92,10 @@ export function principalIdsOf({ ledger, secret }: Institution, party: bigint): 
   return [usual, spareAccountId(usual, key)];
 }
 
-/** Gives the usual id of a customer's current account, and the spare one. */
+/**
+ * Returns the usual id of a customer's current account, and the fallback id for when another ledger
+ * has taken it.
+ */
 export function currentIdsOf(institution: Institution, party: bigint): [bigint, bigint] {
   const [usual, spare] = principalIdsOf(institution, party);
   return [siblingId(usual, BorrowerCode.current), siblingId(spare, BorrowerCode.current)];
@@ -104,7 +119,10 @@ export async function loadCurrent(institution: Institution, party: bigint): Prom
   );
 }
 
-/** Gives the id of the account, which is the spare one if a writer of another ledger has taken the usual. */
+/**
+ * Creates a customer's current account unless it exists, and returns its id: the fallback id if a
+ * writer of another ledger has taken the usual one.
+ */
 export async function createCurrent(institution: Institution, party: bigint): Promise<bigint> {
   const { client, ledger } = institution;
   for (const [i, id] of currentIdsOf(institution, party).entries()) {

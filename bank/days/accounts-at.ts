@@ -10,9 +10,11 @@ import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { Institution } from '../institution/institution.ts';
 
-/** A longer page would keep a server from its customers for longer. */
+/**
+ * Accounts per page of a scan. A larger page would delay the server's customer requests for longer.
+ */
 const PAGE_ROWS = 768;
-/** A runner reads this many units at once, and the others wait. */
+/** Maximum number of units that are scanned concurrently. */
 const UNITS_AT_ONCE = 16;
 const ACCOUNTS_AT_ONCE = 16;
 const KEPT_ENDS = [IdEnd.deposit, IdEnd.accrued, OverdraftCode.overdraftInterest];
@@ -20,16 +22,16 @@ const KEPT_ENDS = [IdEnd.deposit, IdEnd.accrued, OverdraftCode.overdraftInterest
 interface Scan {
   readonly day: Day;
   readonly code?: number;
-  /** Reads one unit's accounts, from those of this timestamp on. */
+  /** Restricts the scan to one unit's accounts that were created at or after timestamp `from`. */
   readonly only?: { readonly unit: number; readonly from: bigint };
 }
 
 /**
- * Reads the institution's accounts, or those with one code, with their balances at the end of a closed
- * day. Each unit has a worker of its own, which waits for `take` before it reads on.
- *
- * Behind the horizon, posted balances are worked back from the present. Accounts whose rows are
- * archived are left out, and the result has their codes. The accounts of loans and deposits are never among them.
+ * Scans the institution's accounts, or those with one code, with their balances at the end of a
+ * closed day. Units are read in parallel, and each waits for `take` before its next page.
+ * For a day older than the archive horizon, posted balances are computed backwards from the current
+ * ones. Accounts whose transfers are archived are then skipped, and their codes are returned. Loan
+ * and deposit accounts are never skipped.
  */
 export async function forAccountsAt(
   { client, controlRecords, ledger, units }: Institution,
@@ -87,7 +89,10 @@ export async function* accountPages(
   }
 }
 
-/** The newest rows come first, so that all pages together lead to the balances that the first one has. */
+/**
+ * Returns an account with its posted balances as of timestamp `at`, by undoing all later transfers.
+ * Reads newest first, so that the pages are consistent with the balances that came with the first.
+ */
 async function workedBack(
   client: EvenkeelClient,
   id: bigint,
@@ -107,7 +112,7 @@ async function workedBack(
   }
 }
 
-/** Works as `lookupAccounts`, for any number of ids. */
+/** Looks up any number of accounts, in several calls if needed. */
 export async function lookUpAll(
   client: EvenkeelClient,
   ids: readonly bigint[],

@@ -13,28 +13,42 @@ import type { Strays } from './strays.ts';
 import { unpaidAmong } from './unpaid.ts';
 
 /**
- * A batch waits for three answers in turn, so another must be under way to keep the servers busy. More
- * would only stand in the same queues as the customers.
+ * Maximum number of batches of loans or deposits in flight. A batch makes 3 sequential round trips,
+ * so a second one keeps the servers busy. More would only lengthen the queues that customers wait
+ * in.
  */
 export const BATCHES_AT_ONCE = 2;
-/** A server reads a batch's statements in one go, and its customers wait meanwhile. */
+/**
+ * Loans or deposits per batch of end-of-day processing. A server reads a batch's statements without
+ * yielding, which delays its customers.
+ */
 export const LOANS_A_BATCH = 128;
 
 const NAMED_MAX = 100;
 
-/** So many charges, collections, postings and payouts could not be booked. */
+/**
+ * The charges, collections, interest postings and payouts that end-of-day processing could not
+ * book: their count, and the first one's message.
+ */
 export interface Refusals {
   count: number;
   first: string;
-  /** The first 100, each with its customer and reason. It is missing if there are none. */
+  /**
+   * Messages for the first 100 refusals, each with its customer and reason. Missing if there are
+   * none.
+   */
   named?: string[];
 }
 
-/** Counts the loans and deposits, and what came of those that needed work. */
+/**
+ * Tallies one day's end-of-day processing: loans and deposits seen, bookings made, and failures.
+ */
 export class Outcomes {
   loans = 0;
   deposits = 0;
-  /** These were booked here, and not by another runner. */
+  /**
+   * Charges and collections booked by this call, excluding those that a concurrent runner booked.
+   */
   charges = 0;
   postings = 0;
   readonly refusals: Refusals = { count: 0, first: '' };
@@ -44,7 +58,10 @@ export class Outcomes {
     this.strays = strays;
   }
 
-  /** Does work for a batch, and for all others if one of them fails. */
+  /**
+   * Runs idempotent `work` on a batch. Isolates any loan or deposit that makes it fail, records the
+   * failure, and completes the rest.
+   */
   apart<Item extends Loan | Deposit>(
     batch: readonly Item[],
     work: (some: readonly Item[]) => Promise<void>,
@@ -70,7 +87,10 @@ export class Outcomes {
   }
 }
 
-/** Does some work in batches of one unit each, while further loans or deposits are being found. */
+/**
+ * Groups loans or deposits into batches by unit while a scan finds them, and processes each full
+ * batch with bounded concurrency and an optional rate limit.
+ */
 export class Batches<Item extends { readonly unit: number }> {
   readonly #work: (batch: readonly Item[]) => Promise<void>;
   readonly #turns: RateLimiter | undefined;
@@ -83,7 +103,10 @@ export class Batches<Item extends { readonly unit: number }> {
     this.#turns = turns;
   }
 
-  /** Waits while enough is under way, and rejects if an earlier batch has failed. */
+  /**
+   * Queues items, and starts each batch that fills up. Waits while too many batches are in flight
+   * (backpressure), and then rejects if an earlier batch has failed.
+   */
   async add(items: readonly Item[]): Promise<void> {
     for (const item of items) {
       const { unit } = item;
@@ -95,7 +118,7 @@ export class Batches<Item extends { readonly unit: number }> {
     }
   }
 
-  /** Does the rest. All that was added is done when this resolves. */
+  /** Starts the partly filled batches, and resolves when all added items are processed. */
   async finish(): Promise<void> {
     for (const batch of this.#gathered.values()) await this.#begin(batch);
     this.#gathered.clear();
@@ -114,7 +137,10 @@ export class Batches<Item extends { readonly unit: number }> {
   }
 }
 
-/** Charges credit lines of one unit through a day. */
+/**
+ * Charges the accrued interest of credit lines, up to and including `day`. The loans must all be in
+ * one unit.
+ */
 export async function chargeLines(
   loans: readonly Loan[],
   day: Day,
@@ -133,7 +159,10 @@ export async function chargeLines(
   });
 }
 
-/** Posts the interest of deposits of one unit through a day. */
+/**
+ * Posts the interest of deposits, up to and including `day`, and records those that can't be paid
+ * out. The deposits must all be in one unit.
+ */
 export async function postDeposits(
   deposits: readonly Deposit[],
   day: Day,

@@ -14,28 +14,33 @@ import { type Accrued, Payable } from './payable.ts';
 import { chargedAt, type NamedStrays, Strays } from './strays.ts';
 import { isInterestBooked, productsOn, totalsOf } from './totals.ts';
 
+/** The result of reconciling a closed business day. */
 export interface DayCheck {
   readonly day: Day;
   readonly accounts: number;
   readonly loans: number;
-  /** An institution with deposit products has this. */
+  /** Number of deposits checked. Present only if the institution has deposit products. */
   readonly deposits?: number;
-  /** Each line tells people of something that does not add up. There must be none. */
+  /** A readable message for each discrepancy. Empty if the day reconciles. */
   readonly wrong: readonly string[];
-  /** The day lies behind the horizon, and the sums of these codes could not be compared. */
+  /** Account codes whose sums could not be compared, because the day's transfers are archived. */
   readonly archivedCodes?: readonly number[];
-  /** False until the day's totals are booked. The rest adds up before that too. */
+  /** Whether the day's interest totals are booked yet. The day must reconcile either way. */
   readonly isInterestBooked: boolean;
-  /** These accounts of the day, and these control records of any day, are not the bank's and were left out. */
+  /**
+   * What the check skipped because another program made it: accounts of this day, and control
+   * records of any day.
+   */
   readonly strays?: NamedStrays;
 }
 
-/** So many overdrafts are named whose use is noted wrongly. */
+/** Maximum number of overdrafts reported whose recorded usage differs from their balance. */
 const MISNOTED_MAX = 20;
 
 /**
- * Compares each code's sum over single accounts with what the day's cut kept, and the accrued interest
- * with what all loans owed then and had not been charged, and likewise for deposits. Both must agree exactly.
+ * Reconciles a closed day. For each account code, the sum of the accounts must equal the stored
+ * closing balance. Accrued interest must equal exactly what the loans had accrued and not been
+ * charged, and the same holds for deposits. `onProgress` receives the number of accounts read.
  */
 export async function checkDay(
   institution: Institution,
@@ -55,7 +60,7 @@ export async function checkDay(
   const archived = await forAccountsAt(institution, { day }, async (accounts) => {
     for (const account of accounts)
       sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
-    // Another program may give an account of its own the same code.
+    // Match by id, because another program may use the same code.
     for (const account of accounts)
       if (account.id === accruedId) seen.accrued += debitBalance(account);
     const loans = (await strays.loansAmong(accounts)).map(([loan]) => loan);
@@ -107,7 +112,10 @@ export async function checkDay(
   return { ...found, isInterestBooked: await isInterestBooked(institution, day), ...strays.field };
 }
 
-/** Totals are booked after their days, perhaps long after, so each product's last one is looked for. */
+/**
+ * Returns, per product, the last interest total that was booked by `day`'s cut-off. Totals can be
+ * booked long after their day, so it searches backwards.
+ */
 async function accruedAt(institution: Institution, { terms }: Present, day: Day): Promise<Accrued> {
   const cut = await institution.controlRecords.cutOf(
     day,
@@ -130,8 +138,9 @@ async function accruedAt(institution: Institution, { terms }: Present, day: Day)
 }
 
 /**
- * The loans must be of one unit. One that was charged for days whose totals were yet to come counts
- * below 0.
+ * Returns the interest, in fractions of a minor unit, that the daily totals had accrued for these
+ * loans and that was not yet charged at the end of `day`. A loan charged ahead of the totals counts
+ * as negative. The loans must all be in one unit.
  */
 async function unchargedParts(
   loans: readonly Loan[],

@@ -24,40 +24,57 @@ import {
   sealUnits,
 } from './cuts.ts';
 
+/** A request to close a business day. */
 export interface Closing {
   readonly day: Day;
-  /** Dates before the day that are not closed are closed too. */
+  /** Whether to also close all earlier dates that are still open. */
   readonly withMissed: boolean;
-  /** The cluster's clock says which dates may be closed. This time counts only if it is earlier. */
+  /**
+   * An upper bound on the current time, in Unix milliseconds. The cluster's clock decides which
+   * dates may be closed, and this value applies only if it is earlier.
+   */
   readonly nowMs?: number | undefined;
 }
 
 export interface Closed {
   readonly institution: Institution;
   readonly closed: ClosedDay;
-  /** False if somebody else has closed the day, whose result this is. */
+  /** False if another call had already closed the day. `closed` is then that call's result. */
   readonly isNew: boolean;
 }
 
-/** Hears how many events since the first midnight were read. */
+/**
+ * Progress callback of a day close. Receives the number of ledger events read so far to roll
+ * balances back to midnight.
+ */
 export type Tell = (events: number) => void;
 
-/** Hears why an institution's dates are not closed. The others go on unless it throws. */
+/**
+ * Receives the error that stops one institution's day close. The other institutions continue unless
+ * it throws.
+ */
 type Refuse = (institution: Institution, error: unknown) => void;
 
-/** Has the last closed day of each institution that had one to close, or why it could not. */
+/**
+ * The result of closing days for several institutions: the last closed day of each that had one to
+ * close, and the error of each that failed.
+ */
 export interface Closings {
   readonly closed: Closed[];
   readonly refusals: Map<Institution, Error>;
 }
 
 const INSTITUTIONS_AT_ONCE = 32;
-/** Missed dates that share a cut are entered in one chain. */
+/**
+ * Maximum number of missed dates that one call can close. Dates that share a cut-off are booked in
+ * one linked chain, whose length is limited.
+ */
 export const MISSED_DATES_MAX = 1_000;
 
 /**
- * Closes a business day of institutions of one cluster, while bookings go on. A date that has ended
- * is cut at its midnight, and any other now. If the day is refused for one institution, none is closed.
+ * Closes a business day for institutions of one cluster, without stopping bookings. The cut-off is
+ * midnight for a date that has ended, and otherwise now. If the day is invalid for one institution,
+ * it is closed for none.
  */
 export function closeDay(
   institutions: readonly Institution[],
@@ -70,7 +87,10 @@ export function closeDay(
   return closeDate(institutions, closing, refuse, tell);
 }
 
-/** Does what `closeDay` does, but an institution whose day is refused does not hold up the others. */
+/**
+ * Closes a business day like `closeDay`, but collects each institution's error and continues with
+ * the others.
+ */
 export async function closeDayOfEach(
   institutions: readonly Institution[],
   closing: Closing,
@@ -113,9 +133,9 @@ async function closeDate(
 }
 
 /**
- * Closes every date that has ended in its institution's zone, and gives the last of each. If there is
- * none, it only reads. An institution whose dates are refused does not hold up the others.
- * `nowMs` is as in `Closing`.
+ * Closes every date that has ended in its institution's time zone, and returns each institution's
+ * last. Only reads if there is none. One institution's failure does not stop the others. `nowMs`
+ * applies only if it is earlier than the cluster's clock.
  */
 export async function closeEndedDays(
   institutions: readonly Institution[],
@@ -145,7 +165,10 @@ function dateNow({ clock, timeZone }: Institution, nowMs = Number.POSITIVE_INFIN
   return dateIn(timeZone, Math.min(nowMs, clock.nowMs()));
 }
 
-/** Gives the date that all units have reached. Any other clock may be ahead of theirs. */
+/**
+ * Returns the date, in the institution's time zone, that all units had reached at the trial
+ * balance. Any other clock may be ahead of theirs.
+ */
 function sealedDate({ timeZone }: Institution, { cuts }: TrialBalance): Day {
   return dateIn(timeZone, Math.min(...cuts.map(({ timestamp }) => Number(timestamp / MS_NS))));
 }
@@ -164,7 +187,10 @@ function noteIn(refusals: Closings['refusals']): Refuse {
   };
 }
 
-/** Does a step of the close for each institution, and gives those that were not refused. */
+/**
+ * Runs one step of the day close for each institution, and returns the items that succeeded. Errors
+ * go to `refuse`.
+ */
 async function forEach<Item extends Pick<Dates, 'institution'>>(
   items: readonly Item[],
   refuse: Refuse,
@@ -200,7 +226,7 @@ async function assertNext(
       `day: ${asked} is not the next to close; take ${next}${day > open ? between : ''}`,
     );
   }
-  // A scheduler must not charge today's borrowers for a first day that was copied from an example.
+  // Don't let a scheduler charge real borrowers from a `firstDay` that was copied from an example.
   if (open !== firstDay || day === open || day < date - 1 || !isRehearsed(institution, open))
     return;
   const accrued = (await institution.present()).terms.flatMap(({ deposit }) =>
@@ -218,7 +244,11 @@ async function assertNext(
   );
 }
 
-/** The caller may lack the right to seal for these, and still have work to do for others. */
+/**
+ * Takes one trial balance for the institutions that have dates to close. Returns null if there are
+ * none, or if it fails. A failure goes to `refuse`, because a caller without the right to take one
+ * may still have other work to do.
+ */
 async function sealFor(due: readonly Dates[], refuse: Refuse): Promise<TrialBalance | null> {
   if (due.length === 0) return null;
   return sealUnits(due.map(({ institution }) => institution)).catch((error: unknown) => {
@@ -249,8 +279,9 @@ async function closeDates(
 }
 
 /**
- * All institutions share one reading of the events. If that meets a horizon, it begins again without
- * those that need what is archived. Each round has a later horizon, so there are few.
+ * Computes the cut-offs and closing balances of all institutions' dates in one pass over the
+ * ledger's events. If the pass meets the archive horizon, it restarts without the institutions that
+ * need archived events. Each restart has a later horizon, so there are few.
  */
 async function withCuts(
   all: readonly Dates[],
@@ -281,8 +312,9 @@ async function withCuts(
 }
 
 /**
- * Enters the dates in order, and gives true if this call has closed the last. Others may close some
- * meanwhile. Each round finds one date more closed or throws, so there are no more rounds than dates.
+ * Books the control records that close these dates, in order. Returns true if this call closed the
+ * last one, because concurrent callers may close some. Every iteration advances by at least one
+ * date or throws.
  */
 export async function enter(
   institution: Institution,
@@ -306,14 +338,17 @@ export async function enter(
   }
 }
 
-/** Gives the entries of the first date, and of those after it that have no time of their own. */
+/**
+ * Returns the control records that close the first date and all following dates that share its
+ * cut-off, and the number of dates covered.
+ */
 function chainOf(
   days: readonly DayCut[],
   before: ClosedDay | null,
   epoch: number,
 ): { entries: Entry[]; count: number } {
   const { day, cuts, balances } = days[0]!;
-  // Cuts ascend with their days, also where an earlier day was cut after this one's midnight.
+  // Cut-offs must not go backwards, even if the previous day was cut after this day's midnight.
   const shared = before !== null && !isLater(cuts, before.cuts) ? before : null;
   const end = days.findIndex((one, i) => i > 0 && isLater(one.cuts, shared?.cuts ?? cuts));
   const [first, ...others] = days
@@ -326,7 +361,10 @@ function chainOf(
   return { entries: [first!, ...own, ...others], count: 1 + others.length };
 }
 
-/** True if some unit is cut later, and none earlier. Both list the units in order. */
+/**
+ * Whether `cuts` is later than `than` in some unit, and earlier in none. Both must list the units
+ * in the same order.
+ */
 function isLater(cuts: readonly Cut[], than: readonly Cut[]): boolean {
   const gaps = cuts.map(({ timestamp }, i) => timestamp - than[i]!.timestamp);
   return gaps.some((gap) => gap > 0n) && gaps.every((gap) => gap >= 0n);

@@ -20,23 +20,34 @@ import { BATCHES_AT_ONCE, LOANS_A_BATCH, type Outcomes } from './charging.ts';
 import type { WorkPace } from './pace.ts';
 import type { Found } from './strays.ts';
 
-/** Gathers the instalment loans that need work when a day has closed, and then does it. */
+/**
+ * Finds the instalment loans that need processing after a day's close, and then charges and
+ * collects what is due on them.
+ */
 export class Collecting {
   readonly #institution: Institution;
   readonly #present: Present;
   readonly #day: Day;
   readonly #pace: WorkPace | undefined;
-  /** The loans by unit, and then by borrower. */
+  /** The loans queued for collection, by unit and then by borrower. */
   readonly #loans = new Map<number, Map<bigint, Loan[]>>();
-  /** The ids of the principals of the loans that have terms of their own. */
+  /**
+   * Principal account ids of the loans whose rate or due dates differ from their original contract.
+   */
   readonly #ownTerms = new Set<bigint>();
 
-  /** These are the ids of the principals of the loans that had arrears, and whose current accounts may have money. */
+  /**
+   * Principal account ids of the loans that were in arrears, and whose current accounts may have
+   * money.
+   */
   readonly #funded = new Set<bigint>();
-  /** Resumed work has all loans that had arrears here, by borrower. */
+  /**
+   * All loans that were in arrears at the end of the day, by borrower. Loaded only when processing
+   * resumes from a checkpoint.
+   */
   #behind: Map<bigint, Loan[]> | undefined;
 
-  /** `day` is the closed day. */
+  /** `day` is the closed business day that is being processed. */
   constructor(institution: Institution, present: Present, day: Day, pace: WorkPace | undefined) {
     this.#institution = institution;
     this.#present = present;
@@ -44,7 +55,10 @@ export class Collecting {
     this.#pace = pace;
   }
 
-  /** Finds the loans whose contracts don't tell their rates, or when they need work. It must come first. */
+  /**
+   * Finds the loans whose rate or due dates differ from their original contract. Must be called
+   * before `pricingsOf` and `addIfDue`.
+   */
   async findOwnTerms(): Promise<void> {
     const code = LaterBorrowerCode.ownTerms;
     if (!(await this.hasAny(code))) return;
@@ -56,7 +70,10 @@ export class Collecting {
     });
   }
 
-  /** Gives the pricings of those of one unit's loans that have terms of their own. */
+  /**
+   * Returns the current interest terms of those loans whose rate or due dates differ from their
+   * original contract. The loans must all be in one unit.
+   */
   async pricingsOf(found: readonly Found<Loan>[]): Promise<Map<Loan, Pricing>> {
     if (this.#ownTerms.size === 0) return new Map();
     const own = found.filter(([, { id }]) => this.#ownTerms.has(id)).map(([loan]) => loan);
@@ -67,7 +84,11 @@ export class Collecting {
     return pricings;
   }
 
-  /** Takes a loan with its principal at the end of the day. One that has none may still owe interest. */
+  /**
+   * Queues an instalment loan for collection if an instalment is due the next day, or its terms
+   * differ from its contract. `account` has the principal at the end of the day. A loan without
+   * principal may still owe interest.
+   */
   addIfDue([loan, account]: Found<Loan>): void {
     const timing = loan.contract.instalments;
     if (timing === undefined) return;
@@ -77,8 +98,9 @@ export class Collecting {
   }
 
   /**
-   * Takes one unit's accounts for what is overdue. Loans in arrears are collected on every day on which
-   * their current accounts have money, and on all days if their product has rules for arrears.
+   * Queues loans in arrears for collection, given one unit's overdue memo accounts. A loan is
+   * queued if its current account has money, its product has late-payment rules, or another
+   * instalment is due the next day.
    */
   async addArrears(accounts: readonly Account[]): Promise<void> {
     const loans = this.#inArrears(accounts);
@@ -95,8 +117,9 @@ export class Collecting {
   }
 
   /**
-   * Must precede `finish` if only a part of the loans was seen, since a borrower's lower numbers come
-   * first, and before them the money for any instalment of the closed day.
+   * Also queues the queued borrowers' loans that are in arrears or have lower numbers, because they
+   * have first claim on the shared current account. Must precede `finish` if only some of the loans
+   * were scanned.
    */
   async addLowerNumbers(): Promise<void> {
     const loans = () =>
@@ -117,13 +140,16 @@ export class Collecting {
     }
   }
 
-  /** True if the memo accounts with this code had a balance at the end of the day. */
+  /** Whether the accounts with this code had a non-zero total balance at the end of the day. */
   async hasAny(code: number): Promise<boolean> {
     const { balances } = await this.#institution.controlRecords.closed(this.#day);
     return balances.some((one) => one.code === code && one.balance !== 0n);
   }
 
-  /** A borrower's loans share one current account, and are served in the order of their numbers. */
+  /**
+   * Collects all queued loans. A borrower's loans share one current account, so they are served in
+   * the order of their numbers.
+   */
   async finish(outcomes: Outcomes): Promise<void> {
     const batches = [...this.#loans.values()].flatMap((byParty) => {
       const borrowers = [...byParty.values()];
@@ -138,7 +164,7 @@ export class Collecting {
         own.filter((loan) => this.#funded.has(loan.account('principal'))),
       );
       await this.#inTurn(unpaid, outcomes, async (some) => {
-        // The next collection meets the same refusals, and reports them.
+        // The collection below meets the same refusals, and reports them.
         for (const one of await collectTimely(some, this.#day))
           outcomes.charges += Number(one === true);
       });
@@ -166,7 +192,7 @@ export class Collecting {
     return unpaid.flatMap((account) => Loan.ofMemo(this.#institution, account) ?? []);
   }
 
-  /** Serves the first loan of each borrower, then the second, and so on. */
+  /** Calls `serve` with the first loan of each borrower, then with the second, and so on. */
   async #inTurn(
     borrowers: readonly Loan[][],
     outcomes: Outcomes,

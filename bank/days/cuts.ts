@@ -7,11 +7,11 @@ import type { ClosingBalance, Cut } from '../control-records/entries.ts';
 import { isRehearsed, lastMomentOf } from '../institution/calendar.ts';
 import { assertUnitsAnswer, type Institution } from '../institution/institution.ts';
 
-// A trial balance seals all units, so nothing more can be booked before its cut. A day that ended
-// earlier is cut at its midnight, and its balances are those of the trial balance less what the
-// units have booked since.
+// Computes the closing balances of business days without stopping bookings. A trial balance seals
+// all units, so nothing more can be booked before its cut. A day that ended earlier is cut off at
+// its midnight, and its balances are the trial balance minus what the units have booked since.
 
-/** An institution is to close these dates, both included. */
+/** The range of dates that an institution is to close, inclusive. */
 export interface Dates {
   readonly institution: Institution;
   readonly first: Day;
@@ -24,26 +24,35 @@ export interface DayCut {
   readonly balances: readonly ClosingBalance[];
 }
 
-/** Posted debits less posted credits, by account code. */
+/** Posted debits minus posted credits, by account code. */
 type Sums = Map<number, bigint>;
 
-/** `since` has what was booked after this day's cut, up to the next day's or the trial balance's. */
+/**
+ * A day that is being closed. `since` sums what was booked after its cut-off, up to the next day's
+ * cut-off or the trial balance.
+ */
 interface Period extends Pick<DayCut, 'day' | 'cuts'> {
   readonly since: Sums;
 }
 
 interface EventSource {
-  /** The trial balance is of this client's cluster. */
+  /** A client of the cluster in which the trial balance was taken. */
   readonly client: EvenkeelClient;
-  /** No event up to this time is read. See `needsArchived`. */
+  /**
+   * The archive horizon: events up to this timestamp are not read. 0 for none. `needsArchived`
+   * finds the institutions that would need them.
+   */
   readonly horizon: bigint;
-  /** Hears how many events were read. */
+  /** Progress callback, which receives the number of events read so far. */
   readonly tell: ((events: number) => void) | undefined;
 }
 
 const UNITS_AT_ONCE = 8;
 
-/** Seals all units once, and gives the sums of the institutions' ledgers. */
+/**
+ * Takes one trial balance (a consistent snapshot of all units) that covers the institutions'
+ * ledgers. Throws if it doesn't balance.
+ */
 export async function sealUnits(
   institutions: readonly Institution[],
   client: EvenkeelClient = institutions[0]!.client,
@@ -62,7 +71,10 @@ export async function sealUnits(
   return balance;
 }
 
-/** Gives the cut of each date, in the order of `all`. */
+/**
+ * Returns the cut-offs and closing balances of each institution's dates, in the order of `all`.
+ * Rolls the trial balance back by the events booked after each cut-off.
+ */
 export async function cutsOfDates(
   all: readonly Dates[],
   balance: TrialBalance,
@@ -87,12 +99,18 @@ export async function cutsOfDates(
   return periods.map((ofOne, i) => rolledBack(sums[i]!, ofOne));
 }
 
-/** Where nothing was ever posted there is nothing to take back, however long ago the dates ended. */
+/**
+ * Whether nothing was ever posted in the ledger. Its balances then need no rolling back, however
+ * old the dates are.
+ */
 function isUnposted({ codes }: TrialBalance['ledgers'][number]): boolean {
   return codes.every(({ debitsPosted }) => debitsPosted === 0n);
 }
 
-/** Tells whether the balances of the first date rest on events up to the horizon. */
+/**
+ * Whether computing the first date's closing balances needs archived events, which are those up to
+ * timestamp `horizon`.
+ */
 export async function needsArchived(
   { institution, first }: Dates,
   { ledgers }: TrialBalance,
@@ -101,7 +119,7 @@ export async function needsArchived(
   const { client, controlRecords, firstDay, ledger } = institution;
   if ((lastMomentOf(institution, first) ?? horizon) >= horizon) return false;
   if (isUnposted(ledgers.find((one) => one.ledger === ledger.number)!)) return false;
-  // A date that ended before the day before it was cut shares that day's balances.
+  // A date that ended before the previous day's cut-off shares that day's balances.
   const before = first > firstDay ? await controlRecords.closed(first - 1) : null;
   if (before?.cuts.every(({ timestamp }) => timestamp >= horizon)) return false;
   const { rows } = await client.accountPage({ ledger: ledger.number, to: horizon, limit: 1 });
@@ -113,7 +131,10 @@ function sumsOf({ ledger }: Institution, { ledgers }: TrialBalance): Sums {
   return new Map(codes.map((one) => [one.code, debitBalance(one)]));
 }
 
-/** Must precede `cutsOfDates`: a trial balance has only the ledgers that its caller may see. */
+/**
+ * Throws if the trial balance omits the institution's ledger, as it does when the caller may not
+ * see it. Must precede `cutsOfDates`.
+ */
 export function assertShown({ ledger }: Institution, { ledgers }: TrialBalance): void {
   if (ledgers.some((one) => one.ledger === ledger.number)) return;
   throw new BankError(
@@ -123,7 +144,7 @@ export function assertShown({ ledger }: Institution, { ledgers }: TrialBalance):
 }
 
 function periodsOf({ institution, first, last }: Dates, sealed: readonly Cut[]): Period[] {
-  // A rehearsed day ends with the seal, so no later date can end before that.
+  // A rehearsed day is cut off at the trial balance, so no later date can end before that.
   const endsWithSeal = isRehearsed(institution, first);
   return Array.from({ length: last - first + 1 }, (_, i) => {
     const end = endsWithSeal ? null : lastMomentOf(institution, first + i);
@@ -148,7 +169,10 @@ async function* eventsUpTo(
   }
 }
 
-/** `i` is the place of the event's unit among the cuts. An event has only that unit's accounts. */
+/**
+ * Adds a posted transfer to the sums of the period that it falls in. `i` is the index of the
+ * event's unit among the cut-offs. A side that is in another unit counts for the clearing code.
+ */
 function addEvent(byLedger: ReadonlyMap<number, Period[]>, i: number, event: LedgerEvent): void {
   if (event.kind !== 'transfer' && event.kind !== 'posted') return;
   const { ledger, amount } = event.transfer;

@@ -31,23 +31,33 @@ import type { Accrued } from './payable.ts';
 import type { Strays } from './strays.ts';
 import type { DayInterest } from './totals.ts';
 
-/** The work or the check of a closed day. */
+/**
+ * The closed day that is being processed or reconciled, with its institution and current settings.
+ */
 interface OfDay {
   readonly institution: Institution;
   readonly present: Present;
   readonly day: Day;
 }
 
-/** An overdraft with its current account as it is now, and the interest that was due at the day's end. */
+/**
+ * An overdraft with its current account as it is now, and the interest that was `due` at the end of
+ * the processed day.
+ */
 interface Found {
   readonly overdraft: Overdraft;
   readonly current: Account;
   readonly due: bigint;
-  /** The account for interest due takes no note. */
+  /**
+   * True if the overdraft's interest account is closed, so that its usage can't be recorded there.
+   */
   readonly isClosed: boolean;
 }
 
-/** Yields the overdrafts among one unit's accounts of a closed day, as many as fit one call. */
+/**
+ * Yields the overdrafts among one unit's accounts of a closed day, in batches that fit one call.
+ * Reports look-alikes to `strays`.
+ */
 export async function* overdraftsAmong(
   { institution, present, day }: OfDay,
   accounts: readonly Account[],
@@ -74,7 +84,10 @@ export async function* overdraftsAmong(
   }
 }
 
-/** Adds up and notes what overdrafts have used on a day, and after a month's last day posts their interest. */
+/**
+ * End-of-day processing of overdrafts: records each one's overdrawn amount, adds it to the day's
+ * interest, charges interest after a month's last day, and collects interest that is due.
+ */
 export async function workOverdrafts(
   work: OfDay & {
     readonly interest: DayInterest;
@@ -94,7 +107,7 @@ export async function workOverdrafts(
   ]);
   outcomes.loans += found.length;
   if (isDue) await work.pace?.charges.wait(found.length);
-  // The client sends the transfers of all of them together.
+  // The client coalesces these concurrent transfers into one request.
   await inParallel(
     [...found.entries()],
     found.length,
@@ -102,7 +115,7 @@ export async function workOverdrafts(
       const [uses, amount = null, sofar] = [noted[i]!, amounts[i], charged[i]];
       if (amount === null || isClosed) outcomes.refuse(overdraft, unnoted(day, isClosed));
       else if (amount !== usedOn(uses, day)) {
-        // All later interest rests on the note, so the day's work fails without it.
+        // All later interest depends on this usage record, so a failure here fails the whole day.
         await bookOnce(institution, ...noteOf(overdraft, { day, amount }));
         uses.push({ day, amount });
       }
@@ -123,7 +136,10 @@ export async function workOverdrafts(
   );
 }
 
-/** Takes interest from the current account, past its limit if need be. Only that needs the role `lender`. */
+/**
+ * Collects overdraft interest from the current account, exceeding its limit if necessary. Only
+ * exceeding it needs the role `lender`.
+ */
 async function take(overdraft: Overdraft, current: Account, amount: bigint): Promise<void> {
   const { client } = overdraft.institution;
   const what = "the overdraft's interest";
@@ -151,8 +167,8 @@ function unnoted(day: Day, isClosed: boolean): Error {
 }
 
 /**
- * Gives the parts of the accrued interest that overdrafts owed at a day's cut, and a line for each whose
- * use is noted otherwise than its accounts have it.
+ * Reconciles overdrafts at a day's cut-off. Returns their accrued, uncharged interest in fractions
+ * of a minor unit, and a message for each whose recorded usage differs from its balance.
  */
 export async function checkOverdrafts(
   { institution, present: { terms, today }, day }: OfDay,

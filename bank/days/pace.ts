@@ -1,19 +1,26 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
+/** Rate limits for end-of-day processing. */
 export interface Rates {
-  /** On average at most so many loans are read in a second. */
+  /** Maximum number of loans or deposits read per second, on average. */
   readonly readsPerSecondMax: number;
-  /** On average at most so many loans are charged in a second. */
+  /** Maximum number of loans or deposits charged per second, on average. */
   readonly chargesPerSecondMax: number;
 }
 
-/** Three zones on two cores do the day's work at these rates and still serve their customers soon. */
+/**
+ * Default rate limits of end-of-day processing. At these, 3 servers sharing 2 cores still answer
+ * customers promptly.
+ */
 export const DEFAULT_RATES: Rates = { readsPerSecondMax: 60_000, chargesPerSecondMax: 3_300 };
 
-/** A runner waits for a core whenever the servers are busy, and makes up for at most so much lost time. */
+/**
+ * Maximum lost time that the rate limiter makes up with a burst. The caller falls behind whenever
+ * busy servers keep it from a CPU core.
+ */
 const CATCH_UP_MS = 250;
 
-/** Gives out turns at an even rate, in the order in which they are asked for. */
+/** A rate limiter that spaces work evenly, first come, first served. */
 export class RateLimiter {
   readonly #perMs: number;
   #freeFromMs: number | null = null;
@@ -23,7 +30,10 @@ export class RateLimiter {
     this.#perMs = perSecond / 1_000;
   }
 
-  /** Takes the next turn for `count` things, and gives the time until it comes. */
+  /**
+   * Reserves capacity for `count` items, and returns the milliseconds to wait before processing
+   * them.
+   */
   take(count: number, nowMs: number): number {
     const turnMs = Math.max(this.#freeFromMs ?? nowMs, nowMs - CATCH_UP_MS);
     this.#freeFromMs = turnMs + count / this.#perMs;
@@ -37,8 +47,8 @@ export class RateLimiter {
 }
 
 /**
- * Spreads the day's work evenly, for at full speed it would take the servers' cores from the customers.
- * Institutions that are worked at the same time must share one pace.
+ * The rate limiters of end-of-day processing, which at full speed would take CPU from customer
+ * requests. Institutions that are processed concurrently must share one instance.
  */
 export class WorkPace {
   readonly reads: RateLimiter;

@@ -10,20 +10,33 @@ import { accruedOver } from '../interest/deposit-interest.ts';
 import { inBatches } from '../loans/uncharged.ts';
 import { chargedAt, type Strays } from './strays.ts';
 
-/** A product's totals went through this day at the cut, and left so many parts for the next. */
+/**
+ * By product, the state of the daily interest totals at a cut-off: the last day accrued, and the
+ * fraction of a minor unit carried forward.
+ */
 export type Accrued = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
 
-/** Compares the accrued interest payable at a day's cut with what the deposits had earned and not been paid. */
+/**
+ * Reconciles the accrued interest payable at a day's cut-off with the interest that the deposits
+ * had earned and not been paid.
+ */
 export class Payable {
   readonly #institution: Institution;
   readonly #present: Present;
   readonly #day: Day;
   readonly #accrued: Accrued;
   readonly #strays: Strays;
-  /** The accounts have these minor units, and the deposits these parts, by the code for accrued interest. */
+  /** The balance of each account for accrued interest payable, in minor units, by account code. */
   readonly #booked = new Map<number, bigint>();
+  /**
+   * The accrued interest payable as computed from the deposits, in 1/UNIT_PARTS of a minor unit, by
+   * account code.
+   */
   readonly #owed = new Map<number, bigint>();
-  /** So many term deposits were there at the cut, and lack their lock now. */
+  /**
+   * Term deposits that are missing the hold that locks them during their term: their count, and the
+   * first one's name.
+   */
   readonly #unlocked = { count: 0, first: '' };
 
   constructor(
@@ -44,7 +57,10 @@ export class Payable {
     }
   }
 
-  /** Takes accounts of one unit with their balances at the cut, and gives the number of deposits among them. */
+  /**
+   * Adds one unit's accounts, with their balances at the cut-off, to the reconciliation. Returns
+   * the number of deposits among them.
+   */
   async add(accounts: readonly Account[]): Promise<number> {
     const institution = this.#institution;
     for (const account of accounts)
@@ -64,7 +80,10 @@ export class Payable {
     return deposits.length;
   }
 
-  /** Gives a line for people for each code that differs, and one for the locks that are missing. */
+  /**
+   * Returns a message for each account code that doesn't reconcile, and one if any term deposits
+   * are unlocked.
+   */
   differences(): string[] {
     const amount = (minor: bigint) => formatAmount(minor, this.#institution.ledger.scale);
     const lines = [...this.#owed].flatMap(([code, parts]) => {
@@ -78,7 +97,10 @@ export class Payable {
     return [...lines, `${which} not locked; the next day's work mends that unless a block stands`];
   }
 
-  /** One that was posted for days whose totals were yet to come counts below 0. */
+  /**
+   * Adds the deposits' accrued, unposted interest to `#owed`. A deposit that was posted ahead of
+   * the daily interest totals counts as negative.
+   */
   async #addDeposits(deposits: readonly Deposit[]): Promise<void> {
     const { terms, today } = this.#present;
     const postings = await chargedAt(deposits, this.#day, this.#strays);

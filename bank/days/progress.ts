@@ -1,8 +1,15 @@
-// A note of progress is one chain of control records. The first has the day in `userData32`, and in
-// `userData128` the place, above the timestamp from which to read on. Then come the counts of loans and
-// deposits, the refusals and the strays, each with the first in its note, and two for each product's sum.
-// The named refusals come last, and the record of the refusals has their number in `userData128`.
-// All of it follows from the books at the day's cut, so a note is true whoever has made it.
+// Checkpoints that let end-of-day processing resume within a day. A checkpoint is one chain of
+// control records:
+// 1. the day in `userData32`, and in `userData128` the scan position above the timestamp at which
+//    to continue;
+// 2. the counts of loans, deposits and products;
+// 3. the count of refusals, with the first in its note and the number of named ones in
+//    `userData128`;
+// 4. the count of foreign accounts and records, with the first in its note;
+// 5. two records for each product's interest sum;
+// 6. one record for each named refusal.
+// All of it follows from the ledger at the day's cut-off, so a checkpoint is valid whoever wrote
+// it.
 import assert from 'node:assert/strict';
 import type { Account } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
@@ -15,7 +22,10 @@ import { forAccountsAt } from './accounts-at.ts';
 import { LOANS_A_BATCH, type Outcomes } from './charging.ts';
 import type { WorkPace } from './pace.ts';
 
-/** The work reads accounts in this order, and within a stage by code and unit. Notes keep these numbers. */
+/**
+ * The stages of end-of-day processing, in order. Within a stage, accounts are scanned by code and
+ * then by unit. Checkpoints store these numbers.
+ */
 export const Stage = {
   repricing: 0,
   loans: 1,
@@ -25,15 +35,24 @@ export const Stage = {
   overdrafts: 5,
 } as const;
 
-/** No day has this page of the diary. */
+/**
+ * The page number under which checkpoints are stored among the control records. It collides with no
+ * day's page.
+ */
 const PROGRESS_PAGE = 0xffff_fffd;
 const PLACE = { unit: 16, code: 16, stage: 4 } as const;
 const COUNTS = { loans: 40, deposits: 40, products: 16 } as const;
-/** The next note is due after half the time that the call had worked by the last one, within these bounds. */
+/**
+ * Bounds of the interval between checkpoints. Within them, the interval is half the time that the
+ * call had run at its last checkpoint.
+ */
 const GAP_MS = { min: 100, max: 10_000 };
 const TEXT_MAX = 250;
 
-/** Reads accounts for a day's work. After `resume` it skips what is done, and notes what it has done. */
+/**
+ * Scans accounts for one day's end-of-day processing. After `resume`, it skips what earlier calls
+ * completed, and saves checkpoints in the ledger as it goes.
+ */
 export class Progress {
   readonly #institution: Institution;
   readonly #day: Day;
@@ -43,10 +62,16 @@ export class Progress {
   readonly #begunMs = performance.now();
   #notedMs = this.#begunMs;
   #takesNotes = false;
-  /** An earlier call has done all before this. */
+  /**
+   * The checkpoint from which this call resumed: a packed stage, code and unit, and an account
+   * timestamp. Null if it started from the beginning.
+   */
   #start: { readonly place: bigint; readonly from: bigint } | null = null;
 
-  /** Notes keep `sums`, which are by product, and `outcomes`. */
+  /**
+   * `sums` (exact interest by product) and `outcomes` are saved in each checkpoint, and restored in
+   * place by `resume`.
+   */
   constructor(
     institution: Institution,
     day: Day,
@@ -65,7 +90,7 @@ export class Progress {
     return this.#start !== null;
   }
 
-  /** Takes over the day's furthest note, if there is one. */
+  /** Turns checkpointing on, and restores the day's furthest checkpoint, if there is one. */
   async resume(): Promise<void> {
     const [{ controlRecords }, day, outcomes] = [this.#institution, this.#day, this.#outcomes];
     this.#takesNotes = true;
@@ -73,7 +98,7 @@ export class Progress {
     const rows = await controlRecords.entries({ code: TransferCode.progress, from, notes: true });
     const heads = rows.filter(({ id, userData32 }) => userData32 === day && isDerivedFrom(id, day));
     if (heads.length === 0) return;
-    // Calls may overlap, so the newest note need not be the furthest.
+    // Calls may overlap, so the newest checkpoint need not be the furthest.
     const furthest = heads.reduce((a, b) => (a.userData128 > b.userData128 ? a : b));
     const [head, counts, refusals, strays, ...sums] = rows.slice(rows.indexOf(furthest));
     assert(head && counts && refusals && strays, 'a note is booked whole');
@@ -93,8 +118,9 @@ export class Progress {
   }
 
   /**
-   * Hands the accounts with a code to `take`, some of one unit at a time. `finish` must complete all
-   * that `take` has begun. Gives false if the day is known to have no such account.
+   * Passes the accounts with a code to `take`, in batches of one unit each. `finish` runs before
+   * each checkpoint and at the end, and must complete all work that `take` began. Returns false if
+   * the day is known to have no such account.
    */
   async scan(
     stage: number,
@@ -114,7 +140,7 @@ export class Progress {
       hasAny ||= archived.size > 0;
     };
     if (!this.#takesNotes) await read(institution, { day, code }, takePaced);
-    // One unit is read after the other, so that one place tells what is done.
+    // Read the units one after another, so that a single position describes what is done.
     for (const unit of this.#takesNotes ? institution.units.sort((a, b) => a - b) : []) {
       const place = pack(PLACE, { stage, code, unit });
       if (place < (this.#start?.place ?? 0n)) continue;
@@ -133,7 +159,7 @@ export class Progress {
     return hasAny;
   }
 
-  /** Notes that all before this stage is done. */
+  /** Saves a checkpoint that marks all stages before `stage` as done, if checkpointing is on. */
   async note(stage: number): Promise<void> {
     if (this.#takesNotes) await this.#note(pack(PLACE, { stage, code: 0, unit: 0 }), 0n);
   }

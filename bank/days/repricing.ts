@@ -1,6 +1,6 @@
-// A loan that refuses a backdated rate gets a control record, with the id of its principal in `userData128`
-// and the number of backdated rates in `userData32`. Each day's work tries it again, and enters a second
-// record once it has the rate.
+// Applies backdated rates to all loans. If that fails for a loan, a control record stores its
+// principal account's id in `userData128` and the number of backdated rates in `userData32`. Each
+// day's end-of-day processing retries the loan, and adds a second record once it succeeds.
 import type { Account } from '../../client/index.ts';
 import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { inParallel } from '../basics/in-parallel.ts';
@@ -14,24 +14,33 @@ import type { WorkPace } from './pace.ts';
 import { Strays } from './strays.ts';
 
 export interface Repriced {
-  /** This call has booked the difference for so many loans. */
+  /** Number of loans for which this call booked the interest difference of a backdated rate. */
   readonly loans: number;
-  /** So many loans have refused it, as for a block. The work of each day tries them again. */
+  /**
+   * Loans that could not be repriced, for example because an account is blocked: their count and
+   * the first message. End-of-day processing retries them daily.
+   */
   readonly refusals: { readonly count: number; readonly first: string };
 }
 
 interface Options {
-  /** Hears how many loans are done. */
+  /** Progress callback, which receives the number of loans done. */
   readonly tell?: (loans: number) => void;
   readonly pace?: WorkPace | undefined;
 }
 
 const LOANS_AT_ONCE = 64;
-/** No day has this page of the diary. */
+/**
+ * The page number under which failed repricings are stored among the control records. It collides
+ * with no day's page.
+ */
 const REFUSED_PAGE = 0xffff_fffc;
 const { rateRefused, rateTaken } = TransferCode;
 
-/** Books the difference that backdated rates make, for each loan that lacks it. Any number of callers may do so at once. */
+/**
+ * Books the interest difference from backdated rates on each loan that doesn't have it yet.
+ * Idempotent, and safe for concurrent callers.
+ */
 export async function repriceLoans(
   institution: Institution,
   { tell = () => {}, pace }: Options = {},
@@ -52,7 +61,10 @@ export async function repriceLoans(
   return { loans: counts.loans, refusals: outcomes.refusals };
 }
 
-/** Gives the loans among the accounts that have all their rates afterwards, and for how many this call has booked one. */
+/**
+ * Applies backdated rates to the loans among `accounts`. Returns the affected loans that are now up
+ * to date (`done`), and the number for which this call booked something.
+ */
 export async function repriceAmong(
   accounts: readonly Account[],
   present: Present,
@@ -79,7 +91,7 @@ export async function repriceAmong(
   return result;
 }
 
-/** Tries the loans again that have refused a backdated rate. */
+/** Retries the loans to which a backdated rate could not be applied earlier. */
 export async function repriceRefused(
   { client, controlRecords }: Institution,
   present: Present,

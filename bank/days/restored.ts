@@ -8,8 +8,9 @@ import { enter } from './close.ts';
 import { assertShown, cutsOfDates, sealUnits } from './cuts.ts';
 
 /**
- * Closes the open dates that ended before the horizon. Their events are archived, so the balances come
- * from a cluster that was restored from the backup. Each date is cut at its midnight, as any other is.
+ * Closes the open dates that ended before the archive horizon. Their events are archived, so the
+ * balances come from `restored`, a cluster restored from the backup. Each date is cut off at its
+ * midnight, as usual.
  */
 export async function closeArchivedDays(
   institution: Institution,
@@ -21,7 +22,7 @@ export async function closeArchivedDays(
   const last = dateIn(institution.timeZone, timeMs) - 1;
   if (last < first || isRehearsed(institution, first)) return;
   const horizon = BigInt(timeMs + 1) * MS_NS - 1n;
-  // Posted sums only grow, so they are equal only if the restored cluster lacks no transfer.
+  // Posted sums only grow, so they are equal only if the restored cluster has every transfer.
   const sums = [client, restored].map((source) => postedAt(source, institution, horizon));
   const [wanted, found] = await Promise.all(sums);
   if (found !== wanted)

@@ -10,18 +10,24 @@ import { termsOn } from '../interest/terms.ts';
 import { type Charged, chargedSoFar, neverCharged } from '../loans/charged.ts';
 import { Loan } from '../loans/loan.ts';
 
-/** Another program has made so many accounts or control records of the bank's form. The first 20 are named. */
+/**
+ * Foreign accounts or control records (strays), which have the bank's form but were made by another
+ * program: their count, and messages for the first 20.
+ */
 export interface NamedStrays {
   readonly count: number;
   readonly named: readonly string[];
 }
 
-/** A loan or deposit, with the account by which it was found. */
+/** A loan or deposit, paired with the principal account by which a scan found it. */
 export type Found<Item> = readonly [Item, Account];
 
 const NAMED_MAX = 20;
 
-/** Tells the bank's loans and deposits from accounts that only look like them, and names those. */
+/**
+ * Separates the bank's loans and deposits from foreign accounts that only look like them (strays),
+ * and counts and describes those.
+ */
 export class Strays {
   count = 0;
   readonly named: string[] = [];
@@ -29,19 +35,27 @@ export class Strays {
   readonly #present: Present;
   readonly #day: Day | undefined;
 
-  /** With a closed day, only accounts count that were there at its end, so all runners agree. */
+  /**
+   * If a closed `day` is given, only accounts that existed at its end count, so that all runners
+   * reach the same result.
+   */
   constructor(institution: Institution, present: Present, day?: Day) {
     this.#institution = institution;
     this.#present = present;
     this.#day = day;
   }
 
-  /** Results have this field only if there are strays. */
+  /**
+   * The `strays` field to spread into a result. Empty if no foreign account or record was found.
+   */
   get field(): { strays?: NamedStrays } {
     return this.count === 0 ? {} : { strays: { count: this.count, named: this.named } };
   }
 
-  /** For accounts that another reading names. */
+  /**
+   * A throwaway instance whose findings are not reported. For accounts that another scan already
+   * reports.
+   */
   get silent(): Strays {
     return new Strays(this.#institution, this.#present, this.#day);
   }
@@ -69,8 +83,9 @@ export class Strays {
   }
 
   /**
-   * Does work that is safe to repeat. If it fails for a batch, it is done for each half, until the one at
-   * fault is alone. That is named if it lacks an account, and otherwise handed to `refuse`.
+   * Runs idempotent `work` on a batch, and bisects the batch on failure to isolate the faulty loans
+   * or deposits. One that is missing an account is recorded as foreign, and any other is passed to
+   * `refuse`.
    */
   async apart<Item extends Loan | Deposit>(
     batch: readonly Item[],
@@ -86,14 +101,17 @@ export class Strays {
         for (const some of [batch.slice(0, half), batch.slice(half)])
           await this.apart(some, work, refuse);
       else if (await this.#isWhole(batch[0]!)) {
-        // The accounts are there, so the reader is at fault.
+        // The accounts exist, so the caller's grant must be hiding some.
         if (error instanceof UnseenError) throw error;
         await refuse(batch[0]!, error);
       }
     }
   }
 
-  /** Names the control records that were booked after the close of the day before `day`, or without it all. */
+  /**
+   * Records the foreign transfers on the control account that were booked between the previous
+   * day's close and `day`'s close, or all of them without `day`.
+   */
   async addRecords(day?: Day): Promise<void> {
     const { controlRecords, firstDay } = this.#institution;
     const isAll = day === undefined || day === firstDay;
@@ -121,14 +139,14 @@ export class Strays {
       const item = itemOf(account);
       if (item === 'stray') this.addAccount(account.id, 'is no loan or deposit of the bank');
       if (item === null || item === 'stray') continue;
-      // The bank creates this account in one chain with the others, which then need not be looked up.
+      // The bank creates this account in one chain with its siblings, so they need no lookup.
       if ((account.flags & AccountFlag.linked) !== 0 || (await this.#isWhole(item)))
         found.push([item, account]);
     }
     return found;
   }
 
-  /** Names a loan or deposit that lacks an account. */
+  /** Whether all accounts of a loan or deposit exist. If not, records it as foreign. */
   async #isWhole(item: Loan | Deposit): Promise<boolean> {
     const { client, controlRecords, ledger } = this.#institution;
     const wanted = siblingsOf(item);
@@ -144,7 +162,10 @@ export class Strays {
     return false;
   }
 
-  /** To a reader whose grant leaves out a code, every loan lacks that account. */
+  /**
+   * Throws if the caller's access grant hides the accounts with this code. Otherwise every loan
+   * would seem to be missing such an account.
+   */
   async #assertShown(code: number): Promise<void> {
     const { client, controlRecords, ledger, firstDay } = this.#institution;
     const { rows } = await client.accountPage({ ledger: ledger.number, code, limit: 1 });
@@ -155,7 +176,7 @@ export class Strays {
   }
 }
 
-/** Gives the codes of the other accounts that a loan or deposit always has, by id. */
+/** Returns the other accounts that a loan or deposit always has, as a map from id to code. */
 function siblingsOf(item: Loan | Deposit): Map<bigint, number> {
   const codes = new Map<bigint, number>([[item.account('current'), BorrowerCode.current]]);
   if (item instanceof Deposit)
@@ -166,8 +187,9 @@ function siblingsOf(item: Loan | Deposit): Map<bigint, number> {
 }
 
 /**
- * Says how far one unit's loans or deposits were charged at the end of a day. A stray that was created
- * in a chain shows only here. The totals have it like any other, so it counts as never charged.
+ * Returns how far the interest of each loan or deposit had been charged at the end of `day`. The
+ * items must all be in one unit. A foreign copy with missing accounts counts as never charged,
+ * because the daily interest totals include it like any other.
  */
 export async function chargedAt(
   items: readonly (Loan | Deposit)[],

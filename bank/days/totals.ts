@@ -19,20 +19,26 @@ import { type Terms, termsOn } from '../interest/terms.ts';
 import { movementOf } from '../loans/loan.ts';
 import type { Strays } from './strays.ts';
 
-/** A day's interest of all loans or deposits of a product, in minor units, and the parts that go into the next day. */
+/**
+ * One day's interest on all loans or deposits of a product. `amount` is in minor units, and
+ * `carried` is the remaining fraction of a minor unit, which goes into the next day.
+ */
 export interface Total {
   readonly product: number;
   readonly amount: bigint;
   readonly carried: bigint;
 }
 
-/** Adds up a day's exact interest by product. */
+/** Sums one day's unrounded interest by product, and books one accrual for each product. */
 export class DayInterest {
   readonly #terms: readonly Terms[];
   readonly #day: Day;
-  /** The exact sums so far, by product. */
+  /** Unrounded interest so far, by product, in 1/UNIT_PARTS of a minor unit. */
   readonly parts = new Map<number, bigint>();
-  /** Credit lines with one product, due date and margin cost the same, which is worked out once. */
+  /**
+   * Cache of the day's interest on one minor unit of a credit line, by product and then by margin
+   * and due date.
+   */
   readonly #costs = new Map<number, Map<number, bigint>>();
 
   constructor(terms: readonly Terms[], day: Day) {
@@ -49,12 +55,15 @@ export class DayInterest {
       this.#add(contract.product, accruedOn(this.#terms, contract, balance, this.#day));
   }
 
-  /** The day's corrections bring the difference for the days before. All of them pass one account. */
+  /**
+   * Adds the interest difference that the day's backdated corrections make for earlier days. All
+   * corrections pass through one account, whose statement is read.
+   */
   async addCorrections(institution: Institution, strays: Strays): Promise<void> {
     const { client, controlRecords, units } = institution;
     const day = this.#day;
     const { cutDay, cuts } = await controlRecords.closed(day);
-    // Nothing lies in a date that shares the cut of an earlier one.
+    // Nothing was booked on a date that shares an earlier date's cut-off.
     if (cutDay !== day) return;
     const starts = await Promise.all(units.map((unit) => institution.startOf(day, unit)));
     const ends = cuts.map(({ timestamp }) => timestamp);
@@ -83,7 +92,10 @@ export class DayInterest {
     }
   }
 
-  /** Books a total for each product that has terms. The day before must have its totals. */
+  /**
+   * Books the day's interest accrual for each product with terms in force. The previous day's
+   * totals must be booked, because their rounding remainders are carried in.
+   */
   async book(institution: Institution): Promise<Total[]> {
     const before = await totalsOf(institution, this.#day - 1);
     const totals = productsOn(this.#terms, this.#day).map((product) => {
@@ -118,11 +130,13 @@ export function productsOn(terms: readonly Terms[], day: Day): number[] {
     .sort((a, b) => a - b);
 }
 
-/** A product's totals go between two of the institution's accounts. */
+/** The 2 general-ledger accounts between which a product's daily interest is accrued. */
 export interface TotalAccounts {
-  /** The account for the income or expense. Its statement has few rows but totals. */
+  /**
+   * The interest income or expense account. Its statement has few rows other than the daily totals.
+   */
   readonly result: bigint;
-  /** A total above 0 debits the one and credits the other. */
+  /** The account that a positive interest total debits. A negative total credits it. */
   readonly debit: bigint;
   readonly credit: bigint;
   readonly debitCode: number;
@@ -148,12 +162,18 @@ export function accountsOfTotals(institution: Institution, product: number): Tot
   return { result: debit, debit, credit, debitCode: codes.expense, creditCode: codes.accrued };
 }
 
-/** Gives the accounts in whose statements all totals of these terms stand. */
+/**
+ * Returns the interest income and expense accounts whose statements contain all daily interest
+ * totals of these terms.
+ */
 export function resultAccountsOf(institution: Institution, terms: readonly Terms[]): bigint[] {
   return [...new Set(terms.map(({ product }) => accountsOfTotals(institution, product).result))];
 }
 
-/** Gives null for a transfer of another program. */
+/**
+ * Decodes a daily interest total from its transfer. Returns null if another program booked the
+ * transfer.
+ */
 export function totalIn(
   institution: Institution,
   row: Transfer,
@@ -174,7 +194,7 @@ export function totalIn(
   return { product, amount: debitAccountId === debit ? amount : -amount, carried, timestamp };
 }
 
-/** Gives the totals of a day that are booked, with the times at which they were. */
+/** Returns the interest totals that are booked for a day, with their booking timestamps. */
 export async function totalsOf(
   institution: Institution,
   day: Day,
@@ -185,7 +205,7 @@ export async function totalsOf(
   const rows: Transfer[] = await Array.fromAsync(client.queryTransfers({ ...query, ledger })).catch(
     async (error: unknown) => {
       if (!(error instanceof ArchivedError)) throw error;
-      // Behind the horizon only the account leads to them.
+      // Before the archive horizon they can be found only through their accounts.
       const unit = institution.unitOf(institution.own('accrued'));
       const from = await institution.startOf(day, unit);
       const accounts = resultAccountsOf(institution, (await institution.present()).terms);
@@ -198,7 +218,10 @@ export async function totalsOf(
   return rows.flatMap((row) => totalIn(institution, row) ?? []);
 }
 
-/** True once the totals of this closed day are booked, and so those of all days before. */
+/**
+ * Whether the interest totals of this closed day are booked, which implies those of all earlier
+ * days.
+ */
 export async function isInterestBooked(institution: Institution, day: Day): Promise<boolean> {
   const { terms } = await institution.present();
   const totals = await totalsOf(institution, day);

@@ -8,8 +8,9 @@ import { termOn } from '../interest/deposit-term.ts';
 const { closed, creditsBlocked, debitsBlocked } = AccountFlag;
 
 /**
- * Gives the deposits that have matured by the day after `day`, and which the day's work has had to leave
- * unpaid, with the reason. What holds and blocked amounts keep is not payable. They must be of one unit.
+ * Returns the term deposits that are due for payout by the day after `day` but that end-of-day
+ * processing could not pay out, each with the reason. Money under holds or blocked amounts doesn't
+ * count as payable. The deposits must all be in one unit.
  */
 export async function unpaidAmong(
   deposits: readonly Deposit[],
@@ -28,7 +29,7 @@ export async function unpaidAmong(
   return matured.flatMap((deposit): [Deposit, BankError][] => {
     const own = byId.get(deposit.account('principal'))!;
     if (deposit.contract.renew !== undefined) {
-      // A block that has kept the lock in place has held up the renewal's posting.
+      // An account block kept the term lock in place, and so delayed the renewal's posting.
       const text = 'the interest of the term is paid out when the block is lifted';
       const isHeldUp = own.flags & closed && own.flags & BLOCKED && !deposit.rules.payOut;
       return isHeldUp ? [[deposit, new BankError('account_blocked', text)]] : [];

@@ -34,25 +34,38 @@ import { repriceAmong, repriceRefused } from './repricing.ts';
 import { type NamedStrays, Strays } from './strays.ts';
 import { DayInterest, type Total } from './totals.ts';
 
+/** The result of one day's end-of-day processing. */
 export interface WorkedDay {
   readonly day: Day;
   readonly loans: number;
-  /** This runner has booked so many charges and collections; another one may have booked the others. */
+  /**
+   * Number of charges and collections that this call booked. A concurrent runner may have booked
+   * others.
+   */
   readonly charges: number;
   readonly totals: readonly Total[];
-  /** These were refused, as for a closed account. Later work makes up for them. */
+  /**
+   * Bookings that were refused, for example because an account is closed. A later day's processing
+   * retries them.
+   */
   readonly refusals: Readonly<Refusals>;
-  /** An institution with deposit products has this. `postings` counts payouts at maturity too. */
+  /**
+   * Results for deposits, present only if the institution has deposit products. `postings` includes
+   * payouts at maturity.
+   */
   readonly deposits?: {
     readonly count: number;
     readonly postings: number;
     readonly totals: readonly Total[];
   };
-  /** The work has left out these accounts, and these control records from between its close and the one before. */
+  /**
+   * What was skipped because another program made it: accounts, and control records booked between
+   * the previous close and this day's.
+   */
   readonly strays?: NamedStrays;
 }
 
-/** The parts of one day's work share these. */
+/** The state that all stages of one day's end-of-day processing share. */
 interface Work {
   readonly institution: Institution;
   readonly present: Present;
@@ -62,21 +75,26 @@ interface Work {
   readonly outcomes: Outcomes;
   readonly progress: Progress;
   readonly collecting: Collecting;
-  /** Hears that more loans or deposits are done. */
+  /** Reports progress, after more loans or deposits are done. */
   readonly tell: () => void;
 }
 
-/** Gives the first closed day whose totals and charges are not known to be booked, or today. */
+/**
+ * Returns the first closed day whose end-of-day processing is not recorded as complete, or the open
+ * day if there is none.
+ */
 export async function firstUnworkedDay(institution: Institution): Promise<Day> {
   const worked = await institution.controlRecords.newest(TransferCode.worked);
   return worked === null ? (await institution.readSetUp()).firstDay : worked + 1;
 }
 
 /**
- * Books the totals and the charges of all closed days that lack them, in order. Several runners may
- * do so at once, and one that has died is simply started again. `tell` hears how many loans and deposits are done.
- * Without a pace the work goes as fast as the servers answer. With `resumes` it notes its progress within a day,
- * and goes on from where an earlier call has noted it.
+ * Runs end-of-day processing (interest accrual, charges, collections and postings) for each closed
+ * day that needs it, in order. Idempotent: several runners may run at once, and a crashed one is
+ * simply restarted.
+ * `onProgress` receives the number of loans and deposits done. Without `pace` there is no rate
+ * limit. With `resumes` it saves checkpoints within a day, and continues from an earlier call's
+ * checkpoint.
  */
 export async function* workDays(
   institution: Institution,
@@ -111,9 +129,9 @@ async function workDay(work: Work): Promise<WorkedDay> {
   await workLoans(work);
   const codes = codesIn(present.terms).flatMap(([role, code]) => (role === 'deposit' ? code : []));
   for (const code of new Set(codes.sort((a, b) => a - b))) await workDeposits(work, code);
-  // What a deposit pays out is there for the instalments of the same day.
+  // After the deposits, so that their payouts can pay the same day's instalments.
   await collectInstalments(work);
-  // Money that was paid in for an instalment goes there before an overdraft's interest can take it.
+  // After the instalments, so that overdraft interest can't take money that was paid in for one.
   await chargeOverdrafts(work);
   await interest.addCorrections(institution, outcomes.strays);
   await outcomes.strays.addRecords(day);
@@ -127,7 +145,10 @@ async function workDay(work: Work): Promise<WorkedDay> {
   return { day, loans, charges, refusals, totals, ...deposits, ...strays.field };
 }
 
-/** Adds up the loans' interest, charges the credit lines that are due, and gathers the instalment loans that are. */
+/**
+ * Scans all loans: sums their interest for the day, charges the credit lines that are due, and
+ * queues the instalment loans that are due.
+ */
 async function workLoans(work: Work): Promise<void> {
   const { present, day, interest, outcomes, progress, collecting } = work;
   const dueDates = dueDatesOn(day + 1);
@@ -156,7 +177,10 @@ async function workLoans(work: Work): Promise<void> {
     await assertNone(work, code);
 }
 
-/** Adds up the interest of the deposits with one code, and posts that of those that are due. */
+/**
+ * Scans the deposits with one account code: sums their interest for the day, and posts interest to
+ * those that are due.
+ */
 async function workDeposits(work: Work, code: number): Promise<void> {
   const { present, day, interest, outcomes, progress } = work;
   const post = (deposits: readonly Deposit[]) =>
@@ -196,7 +220,7 @@ async function collectInstalments(work: Work): Promise<void> {
       });
     return collecting.finish(outcomes);
   }
-  // What the earlier call had gathered is lost, so the loans are read again, and collected as they come.
+  // The earlier call's queue is lost, so scan the loans again and collect them batch by batch.
   const collect = () => collecting.addLowerNumbers().then(() => collecting.finish(outcomes));
   await progress.scan(Stage.instalments, BorrowerCode.principal, async (accounts) => {
     for (const one of await outcomes.strays.silent.loansAmong(accounts)) collecting.addIfDue(one);
@@ -208,7 +232,10 @@ async function collectInstalments(work: Work): Promise<void> {
     );
 }
 
-/** Only accounts that an order has given a limit are read, by their accounts for interest due. */
+/**
+ * Runs end-of-day processing for overdrafts. They are found by their interest accounts, so only
+ * current accounts that were ever given an overdraft are read.
+ */
 async function chargeOverdrafts(work: Work): Promise<void> {
   const code = OverdraftCode.overdraftInterest;
   const { balances } = await work.institution.controlRecords.closed(work.day);
@@ -218,11 +245,15 @@ async function chargeOverdrafts(work: Work): Promise<void> {
       await workOverdrafts(work, found);
     work.tell();
   });
-  // These accounts are empty on most days, so their sum would not show that the reader's grant hides them.
+  // These accounts are usually empty, so their sum would not reveal that the caller's grant hides
+  // them.
   if (!hasAny) throw unseen(code);
 }
 
-/** A reader whose grant leaves out the code sees no account, and would book a total of 0 for good. */
+/**
+ * Throws if a scan found no account with this code although the day closed with a balance for it.
+ * The caller's grant then hides the code, and it would permanently book an interest total of 0.
+ */
 async function assertNone(
   { institution: { controlRecords }, day }: Work,
   code: number,

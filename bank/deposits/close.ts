@@ -27,11 +27,14 @@ import { send, workAlone } from './work.ts';
 const WHAT = 'closing the deposit';
 
 export interface ClosingOptions {
-  /** This much is kept, in place of what the product's rule gives. */
+  /** The early-withdrawal penalty in minor units, overriding the product's rule. */
   readonly penalty?: bigint | undefined;
 }
 
-/** Gives what `closeDeposit` would book today, or throws its refusal. For a closed deposit it gives the ending. */
+/**
+ * Dry run of `closeDeposit`: returns what it would book today, or throws the same error. For a
+ * closed deposit, returns how it was closed.
+ */
 export async function previewClose(
   deposit: Deposit,
   { penalty }: ClosingOptions = {},
@@ -43,8 +46,9 @@ export async function previewClose(
 }
 
 /**
- * Posts the interest of all closed days, takes the penalty to the fee income, pays the rest into the
- * current account and closes the deposit, all at once. A repeat changes nothing, and gives the same result.
+ * Closes a deposit. Atomically posts the interest of all closed days, moves the penalty to fee
+ * income, pays the rest into the current account and closes the deposit's account. Idempotent: a
+ * retry returns the same result.
  */
 export async function closeDeposit(
   deposit: Deposit,
@@ -63,12 +67,13 @@ export async function closeDeposit(
     const { postings } = postingsUpTo(reading, last, terms);
     const posting = postings.at(-1) ?? null;
     if (posting !== null && (postings.length > 1 || posting.renews)) {
-      // Those periods are due anyway, and the day's work has yet to come to them.
+      // These periods are due anyway, and end-of-day processing has not reached them yet.
       await workAlone(deposit, posting.renews ? last : posting.first - 1, present);
       return null;
     }
     const once = posting && onceOf(deposit, posting.first);
-    // By this id a salvage knows a closing that was repeated. Another program may have taken the first.
+    // The derived id lets a salvage recognize a repeated closing. Another program may have taken
+    // the first attempt's id.
     const closingId = derivedId(today, `the closing of account ${reading.account.id}`, attempts++);
     const transfers = chainOf(reading, posting, quote, closingId);
     if (!(await send(deposit, WHAT, { transfers, once }))) return null;
@@ -76,7 +81,10 @@ export async function closeDeposit(
   });
 }
 
-/** Gives null if another program has closed the account. */
+/**
+ * Returns how the bank closed a deposit, or null if another program closed its account. Throws if
+ * the penalty taken then differs from the one requested now.
+ */
 async function endedWith(
   deposit: Deposit,
   penalty: bigint | undefined,
@@ -128,7 +136,9 @@ async function assertPayable(deposit: Deposit): Promise<void> {
   if (block !== null) throw block;
 }
 
-/** Another program has emptied and closed the account, and only the interest is left to pay. */
+/**
+ * Pays the outstanding interest of a deposit whose account another program has emptied and closed.
+ */
 async function payWhatIsOwed(
   { deposit, account }: Reading,
   present: Present,
@@ -144,7 +154,10 @@ async function payWhatIsOwed(
   return { day: await dayOfBooking(institution, unit, from), penalty: 0n, paidOut, isNew };
 }
 
-/** The exact amount fails if money has left since the read, and the sweep takes what has come. */
+/**
+ * Returns the linked transfers that close a deposit. The payout of the exact amount fails if money
+ * has left since the read, and a final sweep moves any that has arrived.
+ */
 function chainOf(
   reading: Reading,
   posting: Posting | null,

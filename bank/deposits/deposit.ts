@@ -1,9 +1,4 @@
-/**
- * This folder keeps savings and term deposits. A deposit is a credit line with its sides swapped: the
- * day's work accrues its interest in one total for each product (days/totals.ts), and a posting takes
- * the deposit's share out of that again, once for each period (posting.ts). Customers pay in and out by
- * ordinary transfers. docs/reference/deposits.md states the rules for users.
- */
+/** The highest number of a customer's deposit. Numbers start at 1. */
 import {
   type Account,
   AccountFlag,
@@ -23,7 +18,10 @@ import { RATE_MAX } from '../interest/terms.ts';
 
 export const DEPOSIT_NUMBER_MAX = 999;
 
-/** The deposit's account has these in `userData128`, and the product in `userData32`. What it lacks is 0. */
+/**
+ * Bit layout of the contract in the `userData128` of a deposit's account. Absent values are 0. The
+ * product is in `userData32`.
+ */
 const FIELDS = {
   firstDay: 22,
   maturity: 22,
@@ -36,22 +34,29 @@ const FIELDS = {
 } as const;
 
 export interface StoredDeposit extends DepositContract {
-  /** A customer's deposits have different numbers, from 1 on. */
+  /** The deposit's number, unique per customer, from 1 up. */
   readonly number: number;
-  /** The customer's current account has its spare id. */
+  /**
+   * Whether the customer's current account has its fallback (spare) id, because the usual id was
+   * taken.
+   */
   readonly hasSpareCurrent: boolean;
 }
 
 /**
- * A customer's savings account or term deposit. It has two accounts in the customer's unit: `principal`
- * has the money, and `interestDue` is the one through which a posting passes, so that it needs no other
- * unit, and a block of the deposit's debits does not stop the tax.
+ * A customer's savings account or term deposit. It has 2 accounts in the customer's unit:
+ * `principal` holds the money, and `interestDue` is a transit account for interest postings. Thanks
+ * to that, a posting needs no other unit, and a block on the deposit's debits does not stop
+ * withholding tax.
  */
 export class Deposit {
   readonly institution: Institution;
   readonly party: bigint;
   readonly contract: StoredDeposit;
-  /** Later terms change only the rates, tiers, tax and penalty of these. */
+  /**
+   * The product's deposit rules. Its later terms can change the rates, tiers, tax and penalty, so
+   * don't read those from here.
+   */
   readonly rules: DepositRules;
   readonly chargedSide = 'credits';
   readonly #id: bigint;
@@ -74,7 +79,7 @@ export class Deposit {
     return (await lookUp(institution, party, [number]))[0] ?? null;
   }
 
-  /** Gives all deposits of a customer, by number. */
+  /** Returns all deposits of a customer, ordered by number. */
   static allOf(institution: Institution, party: bigint): Promise<Deposit[]> {
     return lookUp(
       institution,
@@ -83,7 +88,10 @@ export class Deposit {
     );
   }
 
-  /** Gives null for an account that is no deposit of the products that the institution has read. */
+  /**
+   * Decodes a deposit from its principal account. Returns null unless it is a valid deposit of a
+   * product that `institution` has loaded.
+   */
   static of(institution: Institution, account: Account): Deposit | null {
     if (account.ledger !== institution.ledger.number || !hasIdEnd(account.id, IdEnd.deposit))
       return null;
@@ -137,7 +145,7 @@ export class Deposit {
     return currentIdsOf(this.institution, this.party)[Number(this.contract.hasSpareCurrent)]!;
   }
 
-  /** These are created as one chain. */
+  /** The deposit's 2 accounts, to be created as one linked chain. */
   get newAccounts(): NewAccount[] {
     const { product, maturity, fixedRate, renew, start = 0 } = this.contract;
     const fields = {
@@ -161,7 +169,10 @@ export class Deposit {
     ];
   }
 
-  /** Makes a transfer with a new id, and the deposit's number in `userData64`. An amount below 0 goes the other way. */
+  /**
+   * Builds a transfer with a new id, and the deposit's number in `userData64`. A negative amount
+   * swaps debit and credit.
+   */
   transfer(code: number, debit: bigint, credit: bigint, amount: bigint): NewTransfer {
     const [debitAccountId, creditAccountId] = amount < 0n ? [credit, debit] : [debit, credit];
     return {
@@ -181,7 +192,10 @@ export function assertDepositNumber(number: number): void {
     throw new BankError('bad_input', `deposit: must be a number, 1 to ${DEPOSIT_NUMBER_MAX}`);
 }
 
-/** Deposits always have ids that no other ledger's writer can guess. */
+/**
+ * Returns the id of a deposit's principal account. It depends on the institution's secret, so
+ * writers of other ledgers can't guess and take it.
+ */
 export function depositIdOf(institution: Institution, party: bigint, number: number): bigint {
   return numberedId(siblingId(principalIdsOf(institution, party)[1], IdEnd.deposit), number);
 }
@@ -195,7 +209,7 @@ async function lookUp(
   const accounts = await institution.client.lookupAccounts(
     numbers.map((number) => numberedId(first, number)),
   );
-  // Another program may have added the product since the diary was read.
+  // Another program may have added the product since the control records were last read.
   if (accounts.some(({ userData32 }) => institution.depositRules(userData32) === undefined))
     await institution.present();
   return accounts.flatMap((account) => Deposit.of(institution, account) ?? []);

@@ -1,5 +1,6 @@
-// A running deposit of another system earns here from the day of its figures on, and keeps the days of
-// its term. Its opening brings the balance, and the accrued interest as if the daily totals had booked it.
+// Imports running deposits from another system. An imported deposit earns interest here from its
+// as-of day, and keeps the dates of its term. Its opening books the balance, and the accrued
+// interest as if the daily totals had accrued it.
 import { hash } from 'node:crypto';
 import type { Account, NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
@@ -32,44 +33,56 @@ import {
 import { openingsOf } from './reading.ts';
 import { workDeposits } from './work.ts';
 
-/** A deposit as another system has it. A term deposit needs `fixedRate` or `isVariable`. */
+/**
+ * An existing deposit to import from another system. A term deposit needs `fixedRate` or
+ * `isVariable`.
+ */
 export interface RunningDeposit extends NewDeposit {
-  /** The balance, with all interest that was posted to it. */
+  /** The balance in minor units, including all interest already posted to it. */
   readonly amount: bigint;
-  /** The first day of the term that is running, or of savings. */
+  /** The first day of the current term, or the day on which a savings account was opened. */
   readonly start: Day;
-  /** This interest was earned before `asOf` and is not posted, before tax. @default 0 */
+  /** Interest earned before `asOf` and not yet posted, before tax, in minor units. @default 0 */
   readonly accrued?: bigint | undefined;
-  /** The term began with this part of `amount`. @default amount */
+  /** The part of `amount` with which the current term began. @default amount */
   readonly principal?: bigint | undefined;
   /**
-   * The figures are those of this day's morning. The default is the day as of which an import with
-   * the same key has begun, and without one the open day.
+   * The day at whose start the amounts apply. Defaults to the as-of day of an earlier import with
+   * the same `key`, or else to the open business day.
    */
   readonly asOf?: Day | undefined;
 }
 
 export interface DepositImportOptions {
-  /** Balances and accrued interest are booked against an account with this code, which the chart must have. */
+  /**
+   * Code of the contra account against which balances and accrued interest are booked. It must be
+   * in the chart of accounts.
+   */
   readonly against: number;
-  /** Any text that only this file has, such as a hash. A run with the same key goes on as of the first one's day. */
+  /**
+   * A unique identifier of the import file, such as its hash. A rerun with the same key keeps the
+   * first run's as-of day.
+   */
   readonly key?: string | undefined;
-  /** Checks the deposits, and books nothing. */
+  /** Whether to only validate the deposits, and book nothing. */
   readonly isDryRun?: boolean | undefined;
 }
 
 export interface ImportedDeposit {
-  /** Its `contract.firstDay` is the day of the figures. */
+  /** The imported deposit. Its `contract.firstDay` is the import's as-of day. */
   readonly deposit: Deposit;
-  /** False if an earlier call has booked it. */
+  /** False if an earlier call had already imported the deposit. */
   readonly isNew: boolean;
 }
 
 const DEPOSITS_AT_ONCE = 128;
-/** A posting's user data has room for so many minor units in parts. */
+/**
+ * Maximum accrued interest of an imported deposit, in minor units. Converted to fractions of a
+ * minor unit, it must fit a transfer's user data.
+ */
 const ACCRUED_MAX = 10n ** 16n;
 
-/** Works as `importDeposits` for one deposit, and throws why it can't be imported. */
+/** Imports one deposit like `importDeposits`, but throws its error instead of returning it. */
 export async function importDeposit(
   institution: Institution,
   asked: RunningDeposit,
@@ -81,8 +94,8 @@ export async function importDeposit(
 }
 
 /**
- * Books up to `IMPORT_BATCH` deposits, with the current accounts that they lack. Gives for each what came
- * of it, or why it can't be imported. A repeat changes nothing, and completes a call that broke off.
+ * Imports up to `IMPORT_BATCH` deposits, and creates any missing current accounts. Returns a result
+ * or an error for each. Idempotent: a retry completes an interrupted call.
  */
 export async function importDeposits(
   institution: Institution,
@@ -118,7 +131,8 @@ export async function importDeposits(
     const { deposit: planned, isNew } = results[i] as ImportedDeposit;
     const deposit = await create(planned, asked, accounts);
     const booked = isNew && (await book(deposit, asked, institution.coded('migration', against)));
-    // The work of the days since the figures may be past. The next one names a posting that is refused.
+    // End-of-day processing may have passed the days since the as-of day, so catch up here. Its
+    // next run reports a posting that is refused.
     if (deposit.contract.firstDay < present.today)
       await workDeposits([deposit], present.today - 1, present);
     return { deposit, isNew: booked };
@@ -141,7 +155,10 @@ async function accountsOf(
   return new Map(own.map((one) => [one.id, one]));
 }
 
-/** Gives the deposit as it is or would be, or throws why it can't be imported. */
+/**
+ * Validates one deposit of an import without booking. Returns the deposit as it is stored or would
+ * be, or throws why it can't be imported.
+ */
 async function check(
   institution: Institution,
   asked: RunningDeposit,
@@ -160,7 +177,7 @@ async function check(
   }
   for (const id of currentIdsOf(institution, party)) assertOpen('customer', accounts.get(id));
   if (known) {
-    // It earns from its first day, so later figures would bring some interest twice.
+    // It earns from its first day, so amounts as of a later day would count some interest twice.
     const day = formatDay(known.contract.firstDay);
     if (asked.asOf !== undefined && asked.asOf !== known.contract.firstDay)
       refuse('as-of', `an import as of ${day} has begun this deposit; repeat that one first`);
@@ -191,7 +208,7 @@ function assertFigures(asked: RunningDeposit): void {
     refuse('rate', 'missing; give the rate of the running term, or say that it is variable');
 }
 
-/** Creates the accounts that are missing, and gives the deposit as it is stored. */
+/** Creates any missing accounts of an imported deposit, and returns the deposit as it is stored. */
 async function create(
   planned: Deposit,
   asked: RunningDeposit,
@@ -206,7 +223,11 @@ async function create(
   return createDeposit(deposit, asked, asked.start);
 }
 
-/** All passes the deposit's second account, so that it lies on one side of a day's cut. */
+/**
+ * Books an imported deposit's balance and accrued interest, and returns false if another call
+ * already has. Everything passes through the deposit's transit account, so that it is booked in one
+ * unit and on one side of a day's cut-off.
+ */
 function book(deposit: Deposit, asked: RunningDeposit, migration: bigint): Promise<boolean> {
   const { amount, accrued = 0n, principal = amount } = asked;
   const { institution, contract, rules } = deposit;
@@ -230,7 +251,10 @@ function book(deposit: Deposit, asked: RunningDeposit, migration: bigint): Promi
   return payIn(deposit, figures, () => [posted(), ...moves().filter((one) => one.amount > 0n)]);
 }
 
-/** A repeat must bring the same figures. */
+/**
+ * Returns a hash of an import's amounts. It is stored with the opening, to detect a retry with
+ * different amounts.
+ */
 function fingerprintOf({ amount, accrued = 0n, principal = amount }: RunningDeposit): number {
   return hash('sha256', `${amount}/${accrued}/${principal}`, 'buffer').readUInt32BE();
 }

@@ -23,24 +23,39 @@ import { BLOCKED, openingsOf, readDeposit } from './reading.ts';
 import { send } from './work.ts';
 
 export interface NewDeposit {
-  /** The customer's party number. The customer must have a current account. */
+  /**
+   * The customer's party number (the high 64 bits of its account ids). The customer must have a
+   * current account.
+   */
   readonly party: bigint;
-  /** The customer's deposits have different numbers, 1 to 999. */
+  /** The deposit's number, from 1 to 999, unique per customer. */
   readonly number: number;
   readonly product: number;
-  /** This much is taken from the current account. A term deposit needs it. @default 0 */
+  /**
+   * The opening amount in minor units, taken from the current account. Required for a term deposit.
+   * @default 0
+   */
   readonly amount?: bigint | undefined;
-  /** Makes it a term deposit, which is paid out or renewed on this day. */
+  /** The day on which a term deposit is paid out or renewed. Omit it for a savings account. */
   readonly maturity?: Day | undefined;
-  /** A yearly rate in millionths, in place of the product's. A term deposit otherwise keeps that of its first day. */
+  /**
+   * A fixed yearly rate in millionths, overriding the product's. Without it, a term deposit that is
+   * not variable keeps the product's rate of its first day.
+   */
   readonly fixedRate?: number | undefined;
-  /** The term deposit follows its product's rates, as savings do. */
+  /** Whether a term deposit follows its product's rate changes, as savings do. */
   readonly isVariable?: boolean | undefined;
-  /** At each maturity the term begins again, with `all` that the deposit has, or with its `principal` alone. */
+  /**
+   * Renews a term deposit at each maturity: `all` rolls over the interest too, and `principal` pays
+   * the interest out.
+   */
   readonly renew?: Renewal | undefined;
 }
 
-/** Opens a deposit. A repeated call changes nothing, also on a later day, and completes a call that broke off. */
+/**
+ * Opens a savings account or term deposit. Idempotent, even on a later day: a retry completes an
+ * interrupted call.
+ */
 export async function openDeposit(
   institution: Institution,
   asked: NewDeposit,
@@ -56,7 +71,8 @@ export async function openDeposit(
     if (opened !== undefined) throw differs(known, 'amount');
   }
   assertOpen('customer', current);
-  // A call that broke off has left the account open. What has come since must not get the term's rate.
+  // An interrupted call left the account unlocked. Money paid in since then must not earn the
+  // term's rate.
   if (known !== null && known.contract.maturity !== null) await shut(known);
   const hasSpareCurrent = current.id !== currentIdsOf(institution, party)[0];
   const made =
@@ -87,7 +103,7 @@ export async function openDeposit(
       : [];
   try {
     await assertTier(deposit, asked);
-    // A closing may have begun before the accounts were there.
+    // The current account's closing may have begun before the deposit's accounts existed.
     assertOpen('customer', await loadCurrent(institution, party));
     return { deposit, isNew: await payIn(deposit, { userData128: amount }, paid) };
   } catch (error) {
@@ -96,7 +112,10 @@ export async function openDeposit(
   }
 }
 
-/** Creates the accounts, and gives the deposit as it is stored. Only an imported one has a `start`. */
+/**
+ * Idempotently creates a deposit's accounts, and returns the deposit as it is stored. `start` is
+ * given only for an import.
+ */
 export async function createDeposit(
   made: Deposit,
   asked: NewDeposit,
@@ -106,7 +125,7 @@ export async function createDeposit(
   const what = "the deposit's accounts";
   if (await createUnlessTaken(institution.client, what, made.newAccounts, { isSpare: true }))
     return made;
-  // Another call may have made them first.
+  // Another call may have created them first.
   const deposit = (await Deposit.find(institution, party, number)) ?? idsTaken(party);
   assertSame(deposit, asked, start);
   return deposit;
@@ -188,7 +207,10 @@ export function assertSame(
     throw differs(deposit, 'rate');
 }
 
-/** A call that broke off, or lacked the money, may have fixed the rate of another amount's tier. */
+/**
+ * Throws if the deposit's stored rate is not the one that this request would get. An earlier,
+ * failed call with another amount may have fixed a different tier's rate.
+ */
 async function assertTier(deposit: Deposit, asked: NewDeposit): Promise<void> {
   const { product, firstDay, fixedRate } = deposit.contract;
   const terms = termsOn((await deposit.institution.present()).terms, product, firstDay)!;
@@ -196,8 +218,9 @@ async function assertTier(deposit: Deposit, asked: NewDeposit): Promise<void> {
 }
 
 /**
- * Books the opening, and gives false if another call has. The chain begins with a transfer of 0, which has
- * `figures`, so that a lack of money does not burn its derived id. `paid` makes the rest for each try.
+ * Books a deposit's opening, and returns false if another call already has. The chain begins with a
+ * transfer of 0 that carries `userData`, so that insufficient funds can't make its derived id fail
+ * for good. `paid` builds the money transfers anew for each attempt.
  */
 export function payIn(
   deposit: Deposit,
@@ -213,7 +236,7 @@ export function payIn(
   };
   const once = { day: contract.firstDay, name: `the opening of account ${account}`, account };
   return untilBooked('the opening', async (isFirst) => {
-    // A refusal, or the day's work, may have locked the account.
+    // A refused opening, or end-of-day processing, may have locked the account.
     const reading = isFirst ? null : await readDeposit(deposit);
     if (reading?.hasEnded && reading.opened === null)
       throw new BankError('deposit_differs', 'deposit: it was closed; take another number');
@@ -229,18 +252,24 @@ export function payIn(
   });
 }
 
-/** Locks the account of a deposit that was refused, until a repeat of the call opens it. */
+/**
+ * Locks the account of a deposit whose opening failed, so that it takes no money until a retry
+ * opens it.
+ */
 async function shut(deposit: Deposit): Promise<void> {
   const isOpened = async () => (await openingsOf([deposit])).has(deposit);
   const book = (transfers: NewTransfer[]) => send(deposit, 'the lock', { transfers, once: null });
   const reading = await readDeposit(deposit);
   if (reading.account.flags & (AccountFlag.closed | BLOCKED) || (await isOpened())) return;
   if (!(await book(shutOf(reading))) || deposit.contract.maturity !== null) return;
-  // Another call may have opened the savings just before the lock.
+  // Another call may have opened the savings account just before the lock.
   if (await isOpened()) await book(unlockOf(await readDeposit(deposit)));
 }
 
-/** An overdraft limit is not the customer's to save. */
+/**
+ * Returns a current account's available balance without its overdraft limit, which must not fund a
+ * deposit.
+ */
 function freeOf({ account, limit }: Funds): bigint {
   return availableOf({ ...account, debitsPending: account.debitsPending + limit });
 }

@@ -22,7 +22,10 @@ export interface DepositPlan {
   readonly postings: readonly PostedInterest[];
   readonly interest: bigint;
   readonly tax: bigint;
-  /** The annual percentage yield of Regulation DD, in millionths. It is before tax, and has no tax taken out on the way. */
+  /**
+   * The annual percentage yield (APY) as in US Regulation DD, in millionths. Computed as if no tax
+   * were withheld.
+   */
   readonly yearlyYield: number;
 }
 
@@ -36,7 +39,10 @@ const DEFAULTS = {
   surcharges: [],
 } as const;
 
-/** Works out a term deposit that keeps its interest. The default is simple interest by ACT/365, posted at maturity. */
+/**
+ * Projects the interest postings, tax and yield of a term deposit whose interest stays on it. Books
+ * nothing. Defaults to simple interest by ACT/365, posted at maturity.
+ */
 export function planDeposit(request: DepositPlanRequest): DepositPlan {
   const {
     amount,

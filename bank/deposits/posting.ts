@@ -28,31 +28,44 @@ import { amountOfTerm, balanceOn, type Reading } from './reading.ts';
 
 const { pending, balancingDebit, closingDebit } = TransferFlag;
 
-/** The interest of one period, or of its first part, from the day `first` on. */
+/**
+ * A computed interest posting of a deposit. It covers the days from `first` to `next.through`: one
+ * interest period, or the start of one.
+ */
 export interface Posting {
   readonly first: Day;
   readonly gross: bigint;
-  /** The tax, and its surcharges. */
+  /** The withholding tax, followed by each of its surcharges, in minor units. */
   readonly taxes: readonly bigint[];
   readonly net: bigint;
-  /** The daily totals have accrued this much. They know of no compounding, and of no rounding. */
+  /**
+   * What the daily interest totals accrued for these days, in minor units. It can differ from
+   * `gross`, because the totals ignore compounding and the product's rounding.
+   */
   readonly accrued: bigint;
-  /** The deposit renews after these days. */
+  /** Whether the term deposit renews right after this posting's last day. */
   readonly renews: boolean;
-  /** A renewal without interest takes this much to the current account. */
+  /**
+   * The interest paid out to the current account when only the principal renews, in minor units.
+   * Otherwise 0.
+   */
   readonly taken: bigint;
   readonly next: Charged;
 }
 
-/** Gives the next posting of the days up to `last`, or null if all that can earn interest are posted. */
+/**
+ * Computes a deposit's next interest posting, covering days up to `last` at most. Returns null if
+ * no such day is left to post.
+ */
 export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[]): Posting | null {
   const { deposit, posted, principal, hasEnded } = reading;
   const { contract, rules } = deposit;
-  // An import that broke off has yet to bring what the first posting rests on.
+  // An interrupted import has not booked the amounts that the first posting depends on.
   if (reading.opened === null && contract.start !== undefined) return null;
   const first = posted.through + 1;
   const through = Math.min(last, postingDayAfter(contract, rules, first) - 1);
-  // An import's interest is due even if the deposit is closed before its first day here is.
+  // Imported accrued interest is due even if the deposit is closed before its first day here has
+  // ended.
   const brought = first === contract.firstDay ? posted.dropped : 0n;
   if (through < (brought > 0n ? first - 1 : first)) return null;
   const termsThen = termsOn(terms, contract.product, Math.max(first, through))!;
@@ -60,7 +73,8 @@ export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[
   const term = contractOn(terms, contract, amountOfTerm(reading, first), first);
   const earned = posted.carried + earnedOver(terms, term, principal, first, through, brought);
   const { amount: gross, carried } = rounded(earned, rounding);
-  // The daily totals know of no limit, so the posting's adjustment takes its interest out again.
+  // The daily totals also accrue on an overdraft limit, so the posting's adjustment takes that
+  // interest out again.
   const booked = {
     opening: principal.opening + reading.limit.opening,
     movements: [...principal.movements, ...reading.limit.movements],
@@ -85,19 +99,25 @@ export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[
   };
 }
 
-/** Gives what a term ends with beyond its principal, if that is to be paid out. What a block keeps renews. */
+/**
+ * Returns the amount above the principal that is paid out when a deposit renews with its principal
+ * only. Blocked money is renewed instead. `added` is what the last posting credits.
+ */
 function takenOf(reading: Reading, through: Day, added: bigint): bigint {
   const { deposit, principal, account, lock, opened } = reading;
   if (deposit.contract.renew !== 'principal' || account.flags & AccountFlag.debitsBlocked)
     return 0n;
-  // What a creditor has taken lowers the principal, and is not made up from the interest.
+  // A seizure by a creditor lowers the principal, and is not made up from the interest.
   const kept = min(opened ?? 0n, amountOfTerm(reading, through));
   const beyond = max(balanceOn(principal, through) - kept, 0n) + added;
   const free = balanceOf(principal) + added - account.debitsPending + (lock?.amount ?? 0n);
   return max(min(beyond, free), 0n);
 }
 
-/** Gives all postings of the days up to `last`, and the reading as it would be after them. */
+/**
+ * Computes all of a deposit's interest postings up to `last`, and its state after them. Books
+ * nothing.
+ */
 export function postingsUpTo(
   reading: Reading,
   last: Day,
@@ -116,20 +136,24 @@ export function postingsUpTo(
   }
 }
 
-/** A posting's id follows from its first day, so no day is posted twice or left out. Stored ids derive from this name. */
+/**
+ * Returns the idempotency key of the interest posting that starts on `first`, so that no day is
+ * posted twice or skipped. Stored ids derive from this name, so it must never change.
+ */
 export function onceOf(deposit: Deposit, first: Day): Once {
   const account = deposit.account('interestDue');
   return { day: first, name: `the posting of account ${account}`, account };
 }
 
 /**
- * Gives the transfers of a posting, of which the first has the first of its derived ids. A term deposit
- * that takes or gives interest must be opened after the first.
+ * Builds the transfers of an interest posting that credits the account `to`. The first has the
+ * posting's derived id. If money moves on a locked term deposit, the caller must insert the unlock
+ * after that first transfer.
  */
 export function transfersOfPosting(deposit: Deposit, posting: Posting, to: bigint): NewTransfer[] {
   const { first, gross, taxes, net, accrued, taken, next } = posting;
   const { institution, contract } = deposit;
-  // The product may have got its code for the tax since the deposit was loaded.
+  // The product may have been given its tax account code since the deposit was loaded.
   const { codes } = institution.depositRules(contract.product)!;
   const own = (name: 'accrued' | 'expense' | 'tax') => institution.coded(name, codes[name]);
   const passage = deposit.account('interestDue');
@@ -156,7 +180,11 @@ export function transfersOfPosting(deposit: Deposit, posting: Posting, to: bigin
   return [head, ...others.filter(({ amount }) => amount > 0n)];
 }
 
-/** Holds all that a term deposit has, and closes its account for as long. A blocked one can't be closed. */
+/**
+ * Builds a term deposit's lock: a hold on its whole balance that also keeps the account closed
+ * while it is pending. A blocked (frozen) account can't be closed, so with `isBlocked` it only
+ * holds the money.
+ */
 export function lockOf(deposit: Deposit, isBlocked = false): NewTransfer {
   const hold = deposit.transfer(
     TransferCode.lock,
@@ -167,7 +195,10 @@ export function lockOf(deposit: Deposit, isBlocked = false): NewTransfer {
   return { ...hold, flags: pending | balancingDebit | (isBlocked ? 0 : closingDebit) };
 }
 
-/** Makes a deposit whose opening is not booked take no money, and gives back what it has got. */
+/**
+ * Builds the transfers that lock a deposit whose opening is not booked, after returning any money
+ * on it to the current account.
+ */
 export function shutOf({ deposit, account }: Reading): NewTransfer[] {
   const hasMoney = account.creditsPosted > account.debitsPosted;
   return [...(hasMoney ? [sweepOf(deposit)] : []), lockOf(deposit)];
@@ -177,7 +208,7 @@ export function unlockOf({ deposit, lock }: Reading): NewTransfer[] {
   return lock === null ? [] : [voidOf(lock, { id: deposit.institution.clock.newId() })];
 }
 
-/** Takes all that is available to the current account. */
+/** Builds a transfer that moves a deposit's whole available balance to the current account. */
 export function sweepOf(deposit: Deposit): NewTransfer {
   const sweep = deposit.transfer(
     TransferCode.paidOut,
@@ -188,7 +219,10 @@ export function sweepOf(deposit: Deposit): NewTransfer {
   return { ...sweep, flags: balancingDebit };
 }
 
-/** Closes the account for good. `userData128` is the penalty. */
+/**
+ * Builds the pending transfer that closes a deposit's account for good, with the penalty in
+ * `userData128`.
+ */
 export function closingOf(deposit: Deposit, penalty: bigint): NewTransfer {
   const closing = deposit.transfer(
     TransferCode.depositClosed,

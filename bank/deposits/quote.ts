@@ -12,20 +12,24 @@ import { postingsUpTo } from './posting.ts';
 import { amountOfTerm, BLOCKED, type Reading } from './reading.ts';
 import type { Ending, PostedInterest } from './standing.ts';
 
-/** Closing a deposit on the open day books this. */
+/** What closing a deposit on the open business day would book. */
 export interface ClosingPreview extends Ending {
-  /** The interest that is yet to be posted, and the tax on it. */
+  /** Interest not yet posted, before tax, in minor units. */
   readonly interest: bigint;
+  /** The tax to withhold from `interest`. */
   readonly tax: bigint;
 }
 
-/** A product that names no days of grace has these. */
+/**
+ * Default number of days after a renewal in which a term deposit can be closed without a penalty.
+ */
 const GRACE_DAYS = 7;
 const MILLION = 1_000_000n;
 
 /**
- * Works out a closing, for its preview and for its booking. `posted` are the deposit's postings so far.
- * Without a `penalty` the product's rule gives it. `paidOut` is below 0 if the deposit lacks the money.
+ * Computes the amounts of closing a deposit today, for both preview and booking. `posted` lists its
+ * postings so far. `penalty` defaults to the product's rule. `paidOut` is negative if the balance
+ * doesn't cover the penalty.
  */
 export function quoteOf(
   reading: Reading,
@@ -46,7 +50,10 @@ export function quoteOf(
   return { day: today, interest, tax, penalty: kept, paidOut };
 }
 
-/** Gives the refusal of a closing that a block or a hold stands in the way of. */
+/**
+ * Returns the error for closing a deposit that is blocked or has pending transfers, or null if
+ * nothing prevents it.
+ */
 export function obstacleToClosing({ deposit, account, lock }: Reading): BankError | null {
   const name = `deposit ${deposit.number} of customer ${formatId(deposit.party)}`;
   if (account.flags & BLOCKED)
@@ -61,19 +68,28 @@ export function obstacleToClosing({ deposit, account, lock }: Reading): BankErro
   );
 }
 
-/** Gives the last day on which a deposit that has renewed by this day closes without a penalty. */
+/**
+ * Returns the last day on which a renewed term deposit can be closed without a penalty, or null if
+ * it has not renewed by `day`.
+ */
 export function endOfGrace(deposit: Deposit, terms: readonly Terms[], day: Day): Day | null {
   const { start, isRenewed } = termOn(deposit.contract, day);
   return isRenewed ? start + (termsOfTerm(deposit, terms, day).graceDays ?? GRACE_DAYS) : null;
 }
 
-/** A term keeps the days of grace and the penalty that its product had when it began here. */
+/**
+ * Returns the product terms that were in force when the deposit's term containing `day` began, or
+ * when it was imported. They fix that term's grace days and penalty.
+ */
 export function termsOfTerm({ contract }: Deposit, terms: readonly Terms[], day: Day): Terms {
   const from = Math.max(termOn(contract, day).start, contract.firstDay);
   return termsOn(terms, contract.product, from)!;
 }
 
-/** `reading` has all closed days posted, and `postings` are all of the deposit's. */
+/**
+ * Returns the penalty for closing a term deposit today, or 0 if none applies. `state` must have all
+ * closed days posted, and `postings` must list all of the deposit's.
+ */
 function penaltyOf(
   reading: Reading,
   postings: readonly PostedInterest[],

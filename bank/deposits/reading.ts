@@ -20,25 +20,39 @@ import type { Deposit } from './deposit.ts';
 export const BLOCKED: number =
   AccountFlag.debitsBlocked | AccountFlag.creditsBlocked | AccountFlag.amountBlocked;
 
-/** A deposit's next posting follows from this. */
+/** A deposit's state as read from the ledger, from which its next interest posting is computed. */
 export interface Reading {
   readonly deposit: Deposit;
-  /** `dropped` has the parts of a minor unit that the totals have accrued, or an import has brought, and no posting has taken. */
+  /**
+   * How far interest is posted. Its `dropped` is the interest that the daily totals accrued, or an
+   * import brought, and that no posting has taken yet, in fractions of a minor unit.
+   */
   readonly posted: Charged;
-  /** The balance from the first day that is not posted on, or from the renewal before it. Credits are positive. */
+  /**
+   * The balance history from the first unposted day, or from the renewal before that day. Credits
+   * are positive.
+   */
   readonly principal: Principal;
   readonly account: Account;
-  /** The recipe may have given the account an overdraft limit, which is no part of `principal`. */
+  /**
+   * The account that funds an overdraft limit, if a program gave the deposit one
+   * (docs/recipes/overdraft.ts). That limit is not part of `principal`.
+   */
   readonly lender: Account | undefined;
   readonly limit: Principal;
   /**
-   * This hold keeps the account of a running term deposit closed, so that nothing is paid in or out, and
-   * that of a deposit whose opening was refused. Under a block it only holds the money.
+   * The pending transfer that keeps the account closed to payments, during a term or after a failed
+   * opening, or null. If it was made under an account block, it only holds the money.
    */
   readonly lock: AccountTransfer | null;
-  /** The opening has paid in this much. It is null if none is booked, and not read for savings that are in use. */
+  /**
+   * The amount paid in at the opening. Null if no opening is booked, and undefined for savings
+   * accounts in use, where it is not read.
+   */
   readonly opened: bigint | null | undefined;
-  /** The deposit was paid out and closed. */
+  /**
+   * Whether the deposit's account is closed other than by its term lock, as after the final payout.
+   */
   readonly hasEnded: boolean;
 }
 
@@ -46,12 +60,12 @@ export async function readDeposit(deposit: Deposit, today?: Day): Promise<Readin
   return (await readDeposits([deposit], today ?? (await deposit.institution.present()).today))[0]!;
 }
 
-/** The deposits must be of one unit, and fit one call. */
+/** Reads the state of several deposits. They must be in one unit, and few enough for one call. */
 export async function readDeposits(deposits: readonly Deposit[], today: Day): Promise<Reading[]> {
   const postings = await chargedSoFar(deposits);
   const firsts = postings.map(({ through }) => through + 1);
   const balances = await balancesSince(deposits, firsts, today);
-  // These are read again by themselves, so that the savings among them are not read so far back.
+  // Read the renewed deposits again separately, so that the others need not be read so far back.
   const renewed = deposits.flatMap(({ contract }, i) => {
     const { start, isRenewed } = termOn(contract, firsts[i]!);
     return isRenewed && start < firsts[i]! ? { i, start } : [];
@@ -96,18 +110,24 @@ export async function readDeposits(deposits: readonly Deposit[], today: Day): Pr
   });
 }
 
-/** Gives the balance on which a day earns. */
+/** Returns the balance that earns interest on `day`. */
 export function balanceOn({ opening, movements }: Principal, day: Day): bigint {
   return balanceOf({ opening, movements: movements.filter(({ countsFrom }) => countsFrom <= day) });
 }
 
-/** Gives the amount with which the term that has a day began. All terms before it must be posted. */
+/**
+ * Returns the amount with which the deposit's term containing `day` began. All earlier terms must
+ * be posted.
+ */
 export function amountOfTerm({ deposit, principal, opened }: Reading, day: Day): bigint {
   const { start, isRenewed } = termOn(deposit.contract, day);
   return isRenewed ? balanceOn(principal, start) : (opened ?? 0n);
 }
 
-/** Works as `principalsSince`, with credits as positive. */
+/**
+ * Returns each deposit's balance history from its day in `firsts`. Like `principalsSince`, but
+ * credits are positive.
+ */
 export async function balancesSince(
   deposits: readonly Deposit[],
   firsts: readonly Day[],
@@ -122,7 +142,10 @@ export async function balancesSince(
   );
 }
 
-/** Gives those of some closed deposits that the bank has not closed. They must be of one unit, and fit one call. */
+/**
+ * Returns the deposits whose newest debit is not the bank's closing transfer, so that another
+ * program may have closed them. They must be in one unit, and few enough for one call.
+ */
 export async function closedByOthers(deposits: readonly Deposit[]): Promise<Deposit[]> {
   const ids = deposits.map((deposit) => deposit.account('principal'));
   const query = { side: 'debits', reversed: true, limit: 1 } as const;
@@ -132,7 +155,7 @@ export async function closedByOthers(deposits: readonly Deposit[]): Promise<Depo
   );
 }
 
-/** True for the hold by which the bank has closed a deposit, for as long as it stands. */
+/** Whether the row is the still pending transfer with which the bank closed this deposit. */
 export function isClosing(deposit: Deposit, row: AccountTransfer): boolean {
   const isOwn = row.creditAccountId === deposit.account('interestDue');
   const isStanding =
@@ -140,7 +163,10 @@ export function isClosing(deposit: Deposit, row: AccountTransfer): boolean {
   return row.code === TransferCode.depositClosed && isOwn && isStanding;
 }
 
-/** Gives the transfers that begin the deposits' openings, as far as they are booked. */
+/**
+ * Returns the first transfer of each deposit's opening. Deposits whose opening is not booked are
+ * left out.
+ */
 export function openingsOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTransfer>> {
   const query = { code: TransferCode.depositOpened };
   return rowsOf(deposits, 'interestDue', query, ({ contract }, { id }) =>
@@ -148,7 +174,10 @@ export function openingsOf(deposits: readonly Deposit[]): Promise<Map<Deposit, A
   );
 }
 
-/** Gives each deposit's newest lock, which may have ended. */
+/**
+ * Returns each deposit's newest lock (the hold that closes it during a term), which may no longer
+ * be pending.
+ */
 function locksOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTransfer>> {
   const query = { code: TransferCode.lock, side: 'debits', reversed: true } as const;
   const isOwn = (deposit: Deposit, row: AccountTransfer) =>
@@ -156,7 +185,10 @@ function locksOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTran
   return rowsOf(deposits, 'principal', query, isOwn);
 }
 
-/** Finds for each deposit the first row that is the bank's. They must be of one unit, and fit one call. */
+/**
+ * Returns, for each deposit, the first row of one of its accounts that matches `query` and passes
+ * `isOwn`. The deposits must be in one unit, and few enough for one call.
+ */
 async function rowsOf(
   deposits: readonly Deposit[],
   name: 'principal' | 'interestDue',

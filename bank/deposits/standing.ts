@@ -14,44 +14,60 @@ import { amountOfTerm, isClosing, readDeposit } from './reading.ts';
 
 const POSTING_MEMBERS_MAX = 16n;
 
-/** The interest of the days from `from` to `to`, both included. */
+/** One interest posting of a deposit, for the days from `from` to `to` inclusive. */
 export interface PostedInterest {
   readonly from: Day;
   readonly to: Day;
   readonly gross: bigint;
-  /** The tax that was withheld, with its surcharges. */
+  /** The tax withheld, including its surcharges, in minor units. */
   readonly tax: bigint;
 }
 
-/** A deposit was closed on this business day, and this much went to the current account then. */
+/**
+ * How a deposit was closed: the business day, the penalty charged, and the amount paid to the
+ * current account.
+ */
 export interface Ending {
   readonly day: Day;
   readonly penalty: bigint;
   readonly paidOut: bigint;
 }
 
+/** A deposit's current position: its balance, interest and term. */
 export interface DepositStanding {
   readonly today: Day;
-  /** Its opening or import was refused or broke off. A repeat completes it. */
+  /** True if the deposit's opening or import was refused or interrupted. A retry completes it. */
   readonly isUnopened: boolean;
   readonly balance: bigint;
-  /** This much can be taken out now. A running term deposit has 0. */
+  /** The amount that can be withdrawn now. 0 for a term deposit during its term. */
   readonly available: bigint;
-  /** The yearly rate of the balance's tier, in millionths. */
+  /**
+   * The yearly rate in millionths: the deposit's fixed rate, or else that of the balance's tier.
+   */
   readonly rate: number;
-  /** The closed days that are not posted have earned this much, before tax. */
+  /** Interest earned on closed days and not yet posted, before tax. */
   readonly accrued: bigint;
-  /** Null once nothing more will be posted. */
+  /** The day of the next interest posting, or null if there will be none. */
   readonly nextPosting: Day | null;
-  /** These ascend by day, and leave out periods that earned nothing. */
+  /** Past interest postings, oldest first. Periods that earned nothing are left out. */
   readonly postings: readonly PostedInterest[];
   readonly ending: Ending | null;
-  /** The term that is running, or the last one, ends on this day. Savings have null. */
+  /** The day on which the current or last term ends. Null for a savings account. */
   readonly maturity: Day | null;
-  /** That term began on this day by a renewal, and closing it is free up to `graceUntil`. Both are null in the first. */
+  /**
+   * The day of the renewal that began the current or last term. Null if the deposit has not
+   * renewed.
+   */
   readonly renewedOn: Day | null;
+  /**
+   * The last day after the latest renewal on which closing is free of penalty. Null if the deposit
+   * has not renewed.
+   */
   readonly graceUntil: Day | null;
-  /** Closing it today would book this. Null once it has ended, and while a block or hold would refuse that. */
+  /**
+   * What closing the deposit today would book. Null if it is closed, or while a block or hold
+   * prevents closing.
+   */
   readonly closing: ClosingPreview | null;
 }
 
@@ -63,7 +79,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   const { account, posted, hasEnded } = reading;
   const [postings, ending] = [await postingsOf(deposit), hasEnded ? await endingOf(deposit) : null];
   const closing = quoteOf(reading, postings, present);
-  // A deposit that was closed on a maturity has not renewed.
+  // A deposit that was closed on its maturity day has not renewed.
   const day = hasEnded ? posted.through : today;
   const term = termOn(contract, day);
   const amount = amountOfTerm(postingsUpTo(reading, today - 1, terms).after, day);
@@ -98,7 +114,7 @@ export async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
   let postedAt = 0n;
   for await (const row of deposit.institution.client.statement(passage)) {
     const last = postings.at(-1);
-    // Only the members of a posting's chain count. They are few, and their timestamps follow each other.
+    // Count only the transfers in a posting's chain. They are few, and have consecutive timestamps.
     if (isCharge(row)) postedAt = row.timestamp;
     if (isCharge(row))
       postings.push({
@@ -119,7 +135,10 @@ export async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
   return postings.filter(({ gross }) => gross > 0n);
 }
 
-/** Gives null if another program has closed the account. */
+/**
+ * Returns how the bank closed a deposit, or null if it has not, as when another program closed the
+ * account.
+ */
 export async function endingOf(deposit: Deposit): Promise<Ending | null> {
   const { institution, unit } = deposit;
   const query = { side: 'debits', reversed: true, limit: 3 } as const;
@@ -130,7 +149,7 @@ export async function endingOf(deposit: Deposit): Promise<Ending | null> {
   const [closing] = await find({ code: TransferCode.depositClosed });
   if (closing === undefined || !isClosing(deposit, closing)) return null;
   const { bookedTimestamp: to, userData128: penalty } = closing;
-  // The members of a chain have timestamps that follow each other.
+  // The transfers of a chain have consecutive timestamps.
   const paid = await find({ code: TransferCode.paidOut, from: to - 2n, to });
   const own = paid.filter(({ flags }) => (flags & TransferFlag.linked) !== 0);
   const paidOut = own.reduce((sum, { amount }) => sum + amount, 0n);

@@ -27,49 +27,61 @@ import {
 } from './posting.ts';
 import { BLOCKED, type Reading, readDeposits } from './reading.ts';
 
-/** A deposit needs this chain next. One with a posting has `once`. */
+/**
+ * The linked transfers that a deposit needs next. `once` is their idempotency key if they post
+ * interest, and otherwise null.
+ */
 export interface Work {
   readonly transfers: NewTransfer[];
   readonly once: Once | null;
-  /** Nothing else is due after it. */
+  /** Whether nothing more is due on the deposit after these transfers. */
   readonly isLast: boolean;
 }
 
 const { closed, debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
-/** Another runner or the customer has come between the read and the chain. */
+/**
+ * Transfer statuses that mean another runner or the customer changed the deposit between the read
+ * and the booking.
+ */
 const RACES = /^(exists|pending_transfer_already|debit_account_already_closed|exceeds_credits)/;
 
-/** Tells whether a deposit needs work once `day` is closed. `account` has its balance then, and its flags now. */
+/**
+ * Whether end-of-day processing of `day` must handle this deposit. `account` has its balance at the
+ * end of that day, and its current flags.
+ */
 export function isDue({ contract, rules }: Deposit, account: Account, day: Day): boolean {
   const hasMoney = account.creditsPosted > account.debitsPosted;
   const isClosed = (account.flags & closed) !== 0;
-  // Savings that were closed just after the cut have earned one day more.
+  // Savings that were closed just after the cut-off have earned one more day.
   if (contract.maturity === null)
     return isClosed ? hasMoney : isPostingDay(contract, rules, day + 1);
   if (!isClosed || isPostingDay(contract, rules, day + 1)) return true;
-  // A posting that a block has held up does not wait for a whole term.
+  // Retry a posting that an account block delayed, instead of waiting a whole term.
   return hasMoney && (contract.renew ? partsOf(day + 1).date === 1 : day >= contract.maturity);
 }
 
-/** True if a term deposit runs on this day, and its account takes and pays money. */
+/** Whether a term deposit should be locked (closed to payments) on `day`, but is not. */
 export function lacksLock({ contract }: Deposit, { flags }: Account, day: Day): boolean {
   const { maturity, renew } = contract;
   if (maturity === null || flags & closed) return false;
-  // From a renewal on, a block keeps the account open for the creditor.
+  // From a renewal on, a blocked account stays open so that the creditor can be paid.
   return day < maturity || (renew !== undefined && (flags & BLOCKED) === 0);
 }
 
-/** For savings that are not due: another program may have emptied and closed them, and left their interest. */
+/**
+ * Whether a savings account has a posting date after `day`. Checked for those that `isDue` skips,
+ * because another program may have emptied and closed one with interest still owed.
+ */
 export function mayBeOwed({ contract, rules }: Deposit, day: Day): boolean {
   return contract.maturity === null && isPostingDay(contract, rules, day + 1);
 }
 
 /**
- * Posts the periods that end by `last`, which must be closed, pays out or renews the term deposits that
- * mature by the day after, and sets the locks that are missing. Gives for each deposit the number of chains
- * that this call has booked, or why none can be. Any number of runners may do this at any time.
- *
- * The deposits must be of one unit, and fit one call.
+ * End-of-day processing of deposits: posts the interest periods that end by the closed day `last`,
+ * pays out or renews the term deposits that mature by the next day, and restores missing term
+ * locks. Returns, for each deposit, the number of chains that this call booked, or its error.
+ * Idempotent and safe for concurrent runners. The deposits must be in one unit, and few enough for
+ * one call.
  */
 export async function workDeposits(
   deposits: readonly Deposit[],
@@ -98,7 +110,10 @@ export async function workDeposits(
   );
 }
 
-/** Books one period after the other, and gives their number. Each round posts some days, or is the last. */
+/**
+ * Books all that is due on one deposit up to `last`, one period at a time, retrying on conflicts.
+ * Returns the number of chains booked.
+ */
 export async function workAlone(deposit: Deposit, last: Day, present: Present): Promise<number> {
   for (let count = 0; ; count += 1) {
     const work = await untilBooked('the posting', async () => {
@@ -111,7 +126,10 @@ export async function workAlone(deposit: Deposit, last: Day, present: Present): 
   }
 }
 
-/** Gives false if others have changed the deposit since it was read. */
+/**
+ * Books a deposit's linked transfers. Returns false if a concurrent change got in the way, so that
+ * the caller should read again.
+ */
 export async function send(
   { institution }: Deposit,
   what: string,
@@ -122,7 +140,7 @@ export async function send(
     : sendOnce(institution, once, transfers, 0));
   const reason = reasonOf(results);
   if (reason === 'created' || RACES.test(reason)) return reason === 'created';
-  // Another program has burnt the id of a closing, whose next try has another.
+  // Another program has made the closing's id fail. The next attempt uses another id.
   if (reason === 'id_already_failed') return false;
   throw refused(what, results);
 }
@@ -142,7 +160,8 @@ async function worksOf(
     if (reading.opened === null && !hasEnded) {
       if (!(account.flags & closed))
         return { transfers: shutOf(reading), once: null, isLast: false };
-      // It stays locked for a repeat, which gives an import the interest of all days since its figures.
+      // Leave it locked for a retry, which gives an import the interest of all days since its as-of
+      // day.
       if (deposit.contract.start !== undefined || !hasEarnings(reading)) return null;
     }
     const due = duePostingsOf(reading, last, present.terms);
@@ -158,7 +177,7 @@ async function worksOf(
       const current = currents.find(({ id }) => id === deposit.account('current'));
       if (isLast) transfers.push(...payOutOf(reading, current, added));
     } else if (deposit.contract.maturity === null && reading.opened !== null) {
-      // Savings may have been opened just before they were locked as unopened.
+      // A savings account may have been opened just before it was locked as unopened.
       unlock();
     } else if (!hasEnded && (deposit.contract.maturity !== null || reading.lock !== null)) {
       const step = lockingOf(reading, due, added, present.today);
@@ -172,7 +191,10 @@ async function worksOf(
   });
 }
 
-/** A deposit that has ended earns nothing more, unless it ended just after a cut. Others get whole periods. */
+/**
+ * Returns the interest postings that are due up to `last`. An open deposit gets only whole periods.
+ * A closed one gets the rest, if it still had money at the end of an unposted day.
+ */
 function duePostingsOf(reading: Reading, last: Day, terms: readonly Terms[]): Posting[] {
   const { deposit, hasEnded } = reading;
   if (hasEnded && !hasEarnings(reading)) return [];
@@ -181,7 +203,11 @@ function duePostingsOf(reading: Reading, last: Day, terms: readonly Terms[]): Po
   );
 }
 
-/** Says what the next chain of a running term deposit does with its lock. `added` is what its posting adds. */
+/**
+ * Decides what a running term deposit's next booking does with its lock: leave it (`none`),
+ * postpone the booking (`wait`), lock anew (`lock`), or hold the money without closing the account
+ * (`hold`). `added` is the interest that the booking credits.
+ */
 function lockingOf(
   { deposit, account }: Reading,
   due: readonly Posting[],
@@ -191,18 +217,19 @@ function lockingOf(
   const { flags } = account;
   const moves = added > 0n || (due[0]?.taken ?? 0n) > 0n;
   if ((flags & BLOCKED) === 0) return moves || lacksLock(deposit, account, today) ? 'lock' : 'none';
-  // The creditor of a blocked amount can be paid from a maturity on, so then only the rest is held.
+  // A blocked amount can be paid to its creditor from maturity on, so then only the rest is held.
   const isOpened = !(flags & closed) || (flags & amountBlocked && due.some((one) => one.renews));
-  // Such an account takes payments, which are held too.
+  // Such an account accepts payments, which are held too.
   const isPaidIn = availableOf(account) > 0n && !lacksLock(deposit, account, today);
   if (isOpened && !(flags & debitsBlocked) && (due.length > 0 || isPaidIn)) return 'hold';
-  // A blocked account could not be closed again. The posting waits, and earns from its day all the same.
+  // A blocked account could not be closed again. The posting waits, but still earns from its own
+  // day.
   if (flags & closed) return moves ? 'wait' : 'none';
-  // The ledger refuses this lock, and so the work names the deposit.
+  // The ledger refuses this lock, so that end-of-day processing reports the deposit.
   return due.length === 0 && lacksLock(deposit, account, today) ? 'lock' : 'none';
 }
 
-/** True if the deposit had money at the end of a day that is not posted. */
+/** Whether the deposit had money at the end of a day whose interest is not posted. */
 function hasEarnings({ posted, principal: { opening, movements } }: Reading): boolean {
   const first = posted.through + 1;
   const balance = movements.reduce(
@@ -213,8 +240,8 @@ function hasEarnings({ posted, principal: { opening, movements } }: Reading): bo
 }
 
 /**
- * What a block or a hold keeps stays on the deposit, whose account stays open for the creditor. The work
- * of each later day tries again.
+ * Builds the transfers that pay out and close a matured deposit. Money under a block or hold stays
+ * on it, and the account stays open for the creditor. End-of-day processing retries daily.
  */
 function payOutOf(
   { deposit, account, lock }: Reading,

@@ -17,17 +17,19 @@ import { claimId, claimsInForce, keyOf, type NamedAccount } from './claims.ts';
 import { assertNoMistypedIban } from './mistyped.ts';
 import { parseName } from './name.ts';
 
+/** A request to register a name (IBAN or account number) for an account. */
 export interface Claim {
-  /** An IBAN or account number, as people write it. */
+  /** The IBAN or account number. Case, spaces and hyphens are ignored. */
   readonly name: string;
   readonly accountId: bigint;
-  /** If this is given, an account of another ledger counts as unknown. */
+  /** If given, an account of any other ledger is treated as unknown. */
   readonly ledger?: number | undefined;
 }
 
 /**
- * Gives an account a name for good, which no other account of its ledger can have. `isNew` is false
- * if it had the name before. Rejects with `bad_input`, `account_unknown` or `name_taken`.
+ * Permanently registers a name (IBAN or account number) for an account. Names are unique within a
+ * ledger. `isNew` is false if the account already had it. Rejects with `bad_input`,
+ * `account_unknown` or `name_taken`.
  */
 export async function claimName(
   client: EvenkeelClient,
@@ -61,7 +63,7 @@ export async function claimName(
     };
     const clock = ClusterClock.of(client);
     await clock.read();
-    // If the first id is taken and no claim has it, a stranger has.
+    // If an unrelated transfer has the derived id, fall back to a random one.
     for (const transferId of [claimId(ledger, key), clock.newId()]) {
       const result = await client.transfer({ ...transfer, id: transferId });
       held = await holder();
@@ -76,7 +78,10 @@ export async function claimName(
   throw taken(held.userData128, ledger);
 }
 
-/** Throws what a claim would, for an account that may not exist yet. */
+/**
+ * Throws if `claimName` would refuse this IBAN or account number, for an account that need not
+ * exist yet. Books nothing.
+ */
 export async function assertClaimable(
   client: EvenkeelClient,
   typed: string,
@@ -98,7 +103,10 @@ function taken(holder: bigint, ledger: number): BankError {
   );
 }
 
-/** People and scripts write ids and borrowers in digits too, and must not find them taken over. */
+/**
+ * Throws `name_taken` if an all-digit name is another account's id or a borrower's number in this
+ * ledger. Commands accept those as digits too, so the name would shadow them.
+ */
 async function assertNoId(
   client: EvenkeelClient,
   name: string,
@@ -119,8 +127,9 @@ async function assertNoId(
 }
 
 /**
- * Gives the account that a ledger's claims debit, and creates it for the first. Where a stranger has
- * its usual id, spare ones are drawn. There may be several, since all lie in one unit.
+ * Returns the account that a ledger's name registrations debit, and creates it on first use. If
+ * another account has its usual id, a random fallback id is used. A race may create several, which
+ * is harmless because they all map to one unit.
  */
 async function namesAccount(client: EvenkeelClient, ledger: number): Promise<bigint> {
   const usual = ownAccountId(ledger, NameCode.names);

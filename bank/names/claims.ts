@@ -14,10 +14,12 @@ import { unitsOf } from '../basics/units.ts';
 import { controlUnitOf } from '../control-records/control-records.ts';
 import { parseName } from './name.ts';
 
-// A claim is a transfer of 0 from its ledger's account with the code `NameCode.names`. `userData128`
-// is the named account, `userData64` and `userData32` are 96 bits of the name's hash, and the note's
-// text is the name. One unit books all claims, and a ledger's oldest claim of a name holds. So a name
-// rests neither on its note, which may be erased, nor on an id, which a stranger may take.
+// Looks up account names (IBANs and account numbers). A name is registered by a claim: a transfer
+// of 0 from the ledger's account with the code `NameCode.names`. `userData128` is the named
+// account, `userData64` and `userData32` hold 96 bits of the name's hash, and the note's text is
+// the name.
+// One unit books all claims, and a ledger's oldest claim of a name wins. So a name depends neither
+// on its note, which may be erased, nor on a transfer id, which another program may take.
 
 export type NameReader = Pick<EvenkeelClient, 'queryTransfers' | 'lookupAccounts' | 'topology'>;
 
@@ -28,9 +30,12 @@ export interface NamedAccount {
 }
 
 export interface ClaimedName extends Omit<NamedAccount, 'name'> {
-  /** Null if the claim's note was erased. The name still leads to the account then. */
+  /**
+   * The IBAN or account number, or null if the transfer note that stored it was erased. The name
+   * still resolves to the account then.
+   */
   readonly name: string | null;
-  /** Erasing the note of this transfer erases the name's text. */
+  /** The transfer that registered the name. Erasing its note erases the name's text. */
   readonly transferId: bigint;
   readonly timestamp: bigint;
 }
@@ -38,23 +43,29 @@ export interface ClaimedName extends Omit<NamedAccount, 'name'> {
 export type NameKey = Pick<Transfer, 'userData64' | 'userData32'>;
 
 const NAMES_AT_ONCE = 16;
-/** The accounts of so many claims are checked with one look-up. */
+/** Number of name registrations whose accounts are verified in one lookup. */
 const CLAIMS_AT_ONCE = 2_000;
 
-/** Books that exist rest on this form, so it must never change. */
+/**
+ * Returns the user data under which an account name is registered: 96 bits of its hash. Stored data
+ * depends on this format, so it must never change.
+ */
 export function keyOf(name: string): NameKey {
   const hashed = hash('sha256', `name/${name}`, 'buffer');
   return { userData64: hashed.readBigUInt64BE(0), userData32: hashed.readUInt32BE(8) };
 }
 
-/** With this id the ledger books only one of several claims that overlap. */
+/**
+ * Returns the deterministic transfer id for registering a name, so that the ledger books only one
+ * of several concurrent registrations.
+ */
 export function claimId(ledger: number, { userData64, userData32 }: NameKey): bigint {
   return derivedId(0, `the name ${userData64}/${userData32} of ledger ${ledger}`, 0);
 }
 
 /**
- * Gives the accounts that have each name, one for each ledger that the caller may read, or only that
- * of `ledger`. Throws `bad_input`, before anything is asked, if a text is no name.
+ * Resolves IBANs or account numbers. Returns, for each, its account in every ledger that the caller
+ * may read, or only in `ledger`. Throws `bad_input` before any call if a text is not a valid name.
  */
 export async function resolveNames(
   client: NameReader,
@@ -74,7 +85,7 @@ export async function resolveNames(
   return found;
 }
 
-/** Gives the names of an account, oldest first. */
+/** Returns the IBANs and account numbers registered for an account, oldest first. */
 export function namesOf(
   client: NameReader,
   accountId: bigint,
@@ -83,12 +94,18 @@ export function namesOf(
   return Array.fromAsync(listed(client, { userData128: accountId }, options));
 }
 
-/** Gives all names of a ledger, or of all that the caller may read, oldest first. */
+/**
+ * Yields all registered IBANs and account numbers of a ledger, or of all ledgers that the caller
+ * may read, oldest first.
+ */
 export function allNames(client: NameReader, ledger?: number): AsyncGenerator<ClaimedName> {
   return listed(client, ledger === undefined ? {} : { ledger }, {});
 }
 
-/** Gives the claim that holds in each ledger. */
+/**
+ * Returns the winning registration of a name, which is the oldest, in `ledger` or else in each
+ * ledger that has one.
+ */
 export async function claimsInForce(
   client: NameReader,
   key: NameKey,
@@ -105,7 +122,10 @@ export async function claimsInForce(
   return [...oldest.values()];
 }
 
-/** True if a transfer with the code of claims has the rest of their form too. */
+/**
+ * Whether a transfer with the code `TransferCode.name` also has the other fields of a name
+ * registration.
+ */
 export function isClaim(
   row: Pick<Transfer, 'amount' | 'flags' | 'debitAccountId' | 'ledger'>,
 ): boolean {
@@ -113,7 +133,10 @@ export function isClaim(
   return isPlain && hasOwnId(row.debitAccountId, row.ledger, NameCode.names);
 }
 
-/** Gives null if the claim's note is erased, or has another text than the name. */
+/**
+ * Returns the account name in a registration's transfer note, or null if the note is erased or
+ * doesn't match the name's hash.
+ */
 export function nameIn({ note, userData64 }: Pick<Transfer, 'note' | 'userData64'>): string | null {
   const text = note?.text ?? '';
   return /^[A-Z\d]+$/.test(text) && keyOf(text).userData64 === userData64 ? text : null;
@@ -127,7 +150,7 @@ async function* listed(
   for await (const claim of genuine(client, { ...query, notes: true }, options)) {
     const { id, ledger, userData64, userData32, timestamp } = claim;
     const key = { userData64, userData32 };
-    // Only a claim with another id than the derived one can have come second.
+    // Only a claim that doesn't have the derived id can be a later duplicate.
     if (
       id !== claimId(ledger, key) &&
       (await claimsInForce(client, key, ledger, options))[0]?.id !== id
@@ -138,7 +161,10 @@ async function* listed(
   }
 }
 
-/** Any transfer may have a claim's code and user data, and any account an id like that of the names. */
+/**
+ * Yields the matching name registrations whose accounts check out. The check is needed because any
+ * program may use the same transfer code and user data, or create an account with a similar id.
+ */
 async function* genuine(
   client: NameReader,
   query: TransferQuery,

@@ -1,4 +1,5 @@
-// A slip in an IBAN's first four characters makes it look like an account number, which has no check.
+// Detects mistyped IBANs. A typo in the first 4 characters makes an IBAN look like an ordinary
+// account number, which has no check digits.
 import { BankError } from '../basics/error.ts';
 import { isIban, isValidIban } from './name.ts';
 
@@ -7,9 +8,10 @@ const LOOKALIKES = ['O0', 'I1', 'L1', 'Z2', 'S5', 'G6', 'B8'];
 const PRINTED = /^\s*\w{3,5}(?:\s\w{4}){2,}(?:\s\w{1,3})?\s*$/;
 
 /**
- * Throws `bad_input` if a name that is about to be claimed was probably meant as an IBAN. One in 97
- * numbers passes an IBAN's check by chance, so the first four characters must have a letter, and a wrong,
- * extra or missing character counts as a slip only in a text that is written in groups of four.
+ * Throws `bad_input` if an account number that is about to be registered is probably a mistyped
+ * IBAN. 1 in 97 numbers passes the IBAN check by chance, so the first 4 characters must include a
+ * letter, and a wrong, extra or missing character counts as a typo only if the text is written in
+ * groups of 4.
  */
 export function assertNoMistypedIban(field: string, text: string, name: string): void {
   if (isIban(name)) return;
@@ -28,7 +30,10 @@ export function assertNoMistypedIban(field: string, text: string, name: string):
   );
 }
 
-/** An IBAN begins with two letters and two digits. An O for 0 among them may recur in the rest. */
+/**
+ * Returns candidate IBANs with look-alike characters corrected, so that the name starts with 2
+ * letters and 2 digits. The second candidate also replaces O by 0 in the rest.
+ */
 function lookalikesOf(name: string): string[] {
   const mended = name.replace(/./g, (character, at: number) => {
     const pair = LOOKALIKES.find((one) => one.includes(character));

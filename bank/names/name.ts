@@ -1,6 +1,9 @@
 import { BankError } from '../basics/error.ts';
 
-/** Shorter numbers are always ids, so that commands need not ask whether they are names too. */
+/**
+ * Minimum length of an IBAN or account number. Shorter numbers are always account ids, so commands
+ * need not look them up as names.
+ */
 export const NAME_CHARACTERS_MIN = 5;
 const NAME_CHARACTERS_MAX = 34;
 
@@ -16,8 +19,8 @@ const IBAN_LENGTHS: ReadonlyMap<string, number> = new Map(
 );
 
 /**
- * Gives a name as it is stored, in capitals and digits, or null if the text can't be one. Spaces,
- * hyphens, case, full-width forms and the word IBAN in front make no difference.
+ * Normalizes an IBAN or account number to capitals and digits, or returns null if the text can't be
+ * one. Ignores spaces, hyphens, case, full-width forms and a leading "IBAN".
  */
 export function plainName(text: string): string | null {
   const name = text
@@ -25,16 +28,22 @@ export function plainName(text: string): string | null {
     .replace(/^\s*IBAN[\s:]+/i, '')
     .replace(/[\s\p{Cf}]|(?<=\w *)[-\u2010-\u2015](?= *\w)/gu, '');
   const isInRange = name.length >= NAME_CHARACTERS_MIN && name.length <= NAME_CHARACTERS_MAX;
-  // 0x begins an id.
+  // A leading 0x marks an account id.
   return isInRange && /^(?!0x)[a-z\d]+$/i.test(name) ? name.toUpperCase() : null;
 }
 
-/** True if a name begins as an IBAN does: with a country that has them, and two digits. */
+/**
+ * Whether a normalized name starts like an IBAN: an IBAN country's code and 2 digits. Does not
+ * verify the check digits.
+ */
 export function isIban(name: string): boolean {
   return /^[A-Z]{2}\d\d/.test(name) && IBAN_LENGTHS.has(name.slice(0, 2));
 }
 
-/** Gives the stored form of an IBAN or account number. Throws `bad_input`, which never quotes it. */
+/**
+ * Validates an IBAN or account number, and returns its normalized form. Throws `bad_input`, whose
+ * message never quotes the text.
+ */
 export function parseName(field: string, text: string): string {
   const refuse = (why: string) => new BankError('bad_input', `${field}: ${why}`);
   const name = plainName(text);
@@ -62,6 +71,6 @@ export function isValidIban(name: string): boolean {
     /[A-Z]/g,
     (letter) => `${Number.parseInt(letter, 36)}`,
   );
-  // 00, 01 and 99 leave the same remainders as 97, 98 and 02, but are never given out.
+  // 00, 01 and 99 leave the same remainders as 97, 98 and 02, but are never issued.
   return BigInt(digits) % 97n === 1n && !/^..(00|01|99)/.test(name);
 }

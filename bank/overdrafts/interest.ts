@@ -1,5 +1,6 @@
-// Interest is charged to the overdraft's own account, which no block of the current account touches, and
-// taken from the current account at once, or else as soon as its debits are free again.
+// Overdraft interest is charged to a separate interest account, which a block on the current
+// account doesn't affect. It is collected from the current account at once, or as soon as debits
+// are unblocked.
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
@@ -12,7 +13,10 @@ import { endOfLimit, type Funds } from './limit.ts';
 import { Overdraft } from './overdraft.ts';
 import { principalOf, type Use, usedOn, usesThrough } from './use.ts';
 
-/** Gives the charges of the days up to `last`. Each begins with a day of use, so an idle limit has none. */
+/**
+ * Computes an overdraft's outstanding interest charges up to day `last`. Each starts on an
+ * overdrawn day, so an unused limit has none.
+ */
 export function chargesOf(
   loan: Overdraft,
   { through, carried, dropped }: Charged,
@@ -30,7 +34,10 @@ export function chargesOf(
   return [charge, ...chargesOf(loan, charge.next, uses, last, terms)];
 }
 
-/** A charge's id follows from its first day, so no day is charged twice. Stored ids derive from this name. */
+/**
+ * Builds an overdraft interest charge and its idempotency key. The id derives from the charge's
+ * first day, so no day is charged twice. Stored ids derive from this name, so it must never change.
+ */
 export function chargeOf(overdraft: Overdraft, charge: Charge): [Once, NewTransfer] {
   const { first: day, amount, next } = charge;
   const account = overdraft.account('interestDue');
@@ -42,7 +49,10 @@ export function chargeOf(overdraft: Overdraft, charge: Charge): [Once, NewTransf
   ];
 }
 
-/** Takes interest from the current account, and never more than is due, whoever else takes it. */
+/**
+ * Builds the transfer that collects overdraft interest from the current account. It is a balancing
+ * transfer, so concurrent collectors never take more than is due.
+ */
 export function paymentOf(overdraft: Overdraft, amount: bigint, flags = 0): NewTransfer {
   const id = overdraft.institution.clock.newId();
   return {
@@ -54,15 +64,19 @@ export function paymentOf(overdraft: Overdraft, amount: bigint, flags = 0): NewT
 }
 
 export interface OverdraftEnding {
-  /** The transfers take this much interest from the current account. It is that of all closed days. */
+  /**
+   * The overdraft interest that `transfers` collect from the current account: all that is unpaid
+   * for closed days.
+   */
   readonly interest: bigint;
   readonly transfers: readonly NewTransfer[];
 }
 
 /**
- * Gives the transfers that post an account's last interest and end its limit, also one that the recipe
- * has made. They leave `funds.balance` less the interest, and fail if that is below 0. A charge among them
- * answers `exists` if the day's work has come between, and the caller then reads again.
+ * Builds the transfers that collect an account's final overdraft interest and remove its limit,
+ * even one that another program set. They leave `funds.balance` minus the interest, and fail if
+ * that is negative. If end-of-day processing charges first, a charge returns `exists` and the
+ * caller must read again.
  */
 export async function endingOfOverdraft(
   institution: Institution,

@@ -1,10 +1,10 @@
-/**
- * This folder keeps the overdrafts of current accounts. A limit is a credit from the account
- * `limitAccountId(account)`, the lender, so the ledger keeps it with no rule of its own, and what the
- * ledger finds available is what the customer can spend. The customer's own money is the ledger's
- * balance less the limit. A limit that docs/recipes/overdraft.ts has made is stored in the same way.
- * docs/reference/deposits.md states the rules for users.
- */
+// Overdraft limits of current accounts. A limit is booked as a credit to the account from its limit
+// account (`limitAccountId`, called `lender` here). So the ledger enforces it without a special
+// rule, and the ledger's available balance is what the customer can spend. The customer's own money
+// is the ledger balance minus the limit.
+// docs/recipes/overdraft.ts stores limits in the same way. docs/reference/deposits.md has the rules
+// for users.
+
 import {
   type Account,
   AccountFlag,
@@ -22,19 +22,31 @@ import type { Principal } from '../interest/accrual.ts';
 import { min } from '../schedule/size.ts';
 import { otherOf, seenBy } from '../statements/rows.ts';
 
-/** The members of a chain have timestamps that follow each other. */
+/**
+ * Maximum length of a linked chain. Its transfers have consecutive timestamps, so this also bounds
+ * their distance.
+ */
 const CHAIN_MAX = 8_190n;
 
-/** An account and its lender, as of one moment. */
+/**
+ * An account and its overdraft limit, read at one instant. `lender` is the account that funds the
+ * limit, if there is one.
+ */
 export interface Funds {
   readonly account: Account;
   readonly lender: Account | undefined;
   readonly limit: bigint;
-  /** The customer's own money, which is below 0 while the account is overdrawn. */
+  /**
+   * The customer's own money, excluding the overdraft limit. Negative while the account is
+   * overdrawn.
+   */
   readonly balance: bigint;
 }
 
-/** Reads accounts that exist. Each lies in one unit with its lender. */
+/**
+ * Reads accounts together with their overdraft limits. The accounts must exist. Each shares a unit
+ * with its limit account, so the two are consistent.
+ */
 export async function readFunds(
   { client, ledger }: Institution,
   ids: readonly bigint[],
@@ -50,8 +62,9 @@ export async function readFunds(
 }
 
 /**
- * Gives how much of the limit is used, also by holds. A blocked amount keeps the own money that was there
- * or has come since, and that older ones and older holds leave. So what the customer has spent of that came out of the limit.
+ * Returns how much of an overdraft limit is used, including by holds. A blocked (frozen) amount
+ * ties up the customer's own money that was there at the block or arrived later, after older blocks
+ * and holds. So whatever the customer has spent of that money counts as taken from the limit.
  */
 export async function usedOf(institution: Institution, funds: Funds): Promise<bigint> {
   const { account, lender, balance } = funds;
@@ -69,8 +82,9 @@ export async function usedOf(institution: Institution, funds: Funds): Promise<bi
 }
 
 /**
- * A hold spends its money when it is made, and one that takes an older one's place in a chain is as old.
- * Money that only passes through in a chain, as in a correction, is not spent. Archived rows tell of none.
+ * Returns the money spent from an account since timestamp `from`. A hold counts as spent when it is
+ * made, and one that replaces an older hold within a chain keeps that hold's age. Money that only
+ * passes through within a chain, as in a correction, is not spent. Archived transfers count as 0.
  */
 async function spentSince(
   { client }: Institution,
@@ -100,7 +114,10 @@ async function spentSince(
   return changes.reduce((sum, change) => sum - min(change, 0n), 0n);
 }
 
-/** Raises an account's limit by the amount, or lowers it by one below 0. */
+/**
+ * Builds the transfer that raises an account's overdraft limit by `amount`, or lowers it if
+ * `amount` is negative.
+ */
 export function changeOf({ clock }: Institution, account: Account, amount: bigint): NewTransfer {
   const lender = limitAccountId(account.id);
   return {
@@ -113,7 +130,10 @@ export function changeOf({ clock }: Institution, account: Account, amount: bigin
   };
 }
 
-/** Takes back all of the limit, also if it has changed since it was read. This fails while any of it is used. */
+/**
+ * Builds the transfer that removes an account's whole overdraft limit, even if it has changed since
+ * it was read. The transfer fails while any of the limit is used.
+ */
 export function endOfLimit(
   institution: Institution,
   { account, lender }: Pick<Funds, 'account' | 'lender'>,
@@ -122,7 +142,10 @@ export function endOfLimit(
   return [{ ...changeOf(institution, account, -AMOUNT_ALL), flags: TransferFlag.balancingCredit }];
 }
 
-/** Holds the limit while these transfers of a chain are booked, so that they find only the customer's own money. */
+/**
+ * Wraps linked transfers in a temporary hold on the overdraft limit, so that they can spend only
+ * the customer's own money.
+ */
 export function fromOwnMoney(
   institution: Institution,
   funds: Funds,
@@ -133,7 +156,10 @@ export function fromOwnMoney(
   return [hold, ...transfers, voidOf(hold, { id: institution.clock.newId() })];
 }
 
-/** Splits the course of an account's credits into that of the customer's own money and that of the limit. */
+/**
+ * Splits an account's balance history into the history of the customer's own money and that of the
+ * overdraft limit.
+ */
 export function apartFromLimit(
   { opening, movements }: Principal,
   lender: Account | undefined,

@@ -7,15 +7,16 @@ import type { Pricing } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
 
 /**
- * A current account's agreement to pay interest on what it uses of its limit. It is a credit line whose
- * principal the day's work notes (use.ts), and which is due on the first of each month. Its one account
- * has the product in `userData32`, the first day in `userData64` and the current account in `userData128`.
+ * A current account's overdraft agreement. It is treated as a credit line that is due on the 1st of
+ * each month, and whose principal is the overdrawn amount recorded at the end of each day (use.ts).
+ * Its only account, for interest due, has the product in `userData32`, the first day in
+ * `userData64` and the current account in `userData128`.
  */
 export class Overdraft {
   readonly institution: Institution;
   readonly contract: Pricing & { readonly firstDay: Day };
   readonly chargedSide = 'debits';
-  /** The account for interest due was created at this time. */
+  /** Ledger timestamp at which the overdraft's interest account was created. */
   readonly timestamp: bigint;
   readonly #account: Account;
 
@@ -28,7 +29,10 @@ export class Overdraft {
     return account === undefined ? null : Overdraft.of(institution, present, account);
   }
 
-  /** Gives null for an account that the bank has not made. */
+  /**
+   * Decodes an overdraft from its interest account. Returns null if the bank did not create the
+   * account.
+   */
   static of(institution: Institution, present: Present, account: Account): Overdraft | null {
     const { id, ledger, code, userData32: product, userData128: current } = account;
     const isOwn =
@@ -58,7 +62,7 @@ export class Overdraft {
 
   private constructor(institution: Institution, { terms }: Present, account: Account) {
     const product = account.userData32;
-    // A limit earns nothing, so a rate below 0 counts as 0.
+    // An overdraft never earns the customer interest, so a negative rate counts as 0.
     const overrides = terms
       .filter((one) => one.product === product)
       .map(({ from, rate }) => ({ from, rate: Math.max(0, rate) }));
@@ -77,12 +81,17 @@ export class Overdraft {
     return this.institution.unitOf(this.#account.id);
   }
 
-  /** The principal lies on the current account. */
+  /**
+   * Returns the id of the overdraft's interest account or, for `principal`, of the current account.
+   */
   account(name: 'principal' | 'interestDue'): bigint {
     return name === 'principal' ? this.#account.userData128 : this.#account.id;
   }
 
-  /** Makes a transfer from the account for interest due to the accrued interest. */
+  /**
+   * Builds a transfer that debits the overdraft's interest account and credits the institution's
+   * accrued interest.
+   */
   transfer(code: number, id: bigint, amount: bigint): NewTransfer {
     const { id: debitAccountId, ledger } = this.#account;
     const creditAccountId = this.institution.own('accrued');
@@ -90,7 +99,10 @@ export class Overdraft {
   }
 }
 
-/** No other ledger's writer can guess this id. */
+/**
+ * Returns the id of a customer's overdraft interest account, which writers of other ledgers can't
+ * guess.
+ */
 function idOf(institution: Institution, party: bigint): bigint {
   return siblingId(principalIdsOf(institution, party)[1], OverdraftCode.overdraftInterest);
 }

@@ -29,24 +29,39 @@ import { changeOf, type Funds, readFunds, usedOf } from './limit.ts';
 import { Overdraft } from './overdraft.ts';
 
 export interface NewOverdraft {
-  /** The customer's party number. The customer must have a current account. */
+  /**
+   * The customer's party number (the high 64 bits of its account ids). The customer must have a
+   * current account.
+   */
   readonly party: bigint;
-  /** The account may be overdrawn by this much from now on. 0 ends the limit. */
+  /** The new overdraft limit, in minor units. 0 removes it. */
   readonly limit: bigint;
-  /** The loan product whose terms give the interest. The default is the account's, or else the only one. */
+  /**
+   * The loan product that sets the interest rate. Defaults to the product of the existing
+   * overdraft, or else to the only suitable one.
+   */
   readonly product?: number | undefined;
-  /** With an id, a repeat changes nothing even after a later order. */
+  /**
+   * An optional idempotency key. With it, a retry changes nothing even if the limit has been
+   * changed again since.
+   */
   readonly id?: bigint | undefined;
 }
 
 export interface OverdraftStanding {
   readonly accountId: bigint;
   readonly limit: bigint;
-  /** The customer's own money, which is below 0 while the account is overdrawn. */
+  /**
+   * The customer's own money, excluding the overdraft limit. Negative while the account is
+   * overdrawn.
+   */
   readonly balance: bigint;
-  /** Null if no order has given the account a limit. One that the recipe has made bears no interest. */
+  /**
+   * The loan product that sets the interest rate, or null if `setOverdraft` never gave the account
+   * a limit. A limit that another program booked bears no interest.
+   */
   readonly product: number | null;
-  /** The interest of closed days that has not been taken from the account yet. */
+  /** Interest for closed days that has not been collected from the account yet. */
   readonly interest: bigint;
 }
 
@@ -64,7 +79,10 @@ export async function overdraftOf(
   return { accountId: account.id, limit, balance, product, interest };
 }
 
-/** Gives a current account a limit, changes it or ends it. `isNew` is false for a repeat, which changes nothing. */
+/**
+ * Sets, changes or removes a current account's overdraft limit. `isNew` is false for a retry, which
+ * changes nothing.
+ */
 export async function setOverdraft(
   institution: Institution,
   asked: NewOverdraft,
@@ -77,7 +95,10 @@ export async function setOverdraft(
   return { ...(await overdraftOf(institution, party)), isNew };
 }
 
-/** Gives null if others have changed the account since it was read. */
+/**
+ * Makes one attempt to set an overdraft limit. Returns whether it booked anything, or null if a
+ * concurrent change requires a retry.
+ */
 async function book(institution: Institution, asked: NewOverdraft): Promise<boolean | null> {
   const { client, clock, ledger } = institution;
   const { party, limit, id } = asked;
@@ -111,7 +132,8 @@ async function book(institution: Institution, asked: NewOverdraft): Promise<bool
     const made = Overdraft.newAccount(institution, account.id, product, present.today);
     await createSpare(client, "the overdraft's account", [made]);
   }
-  // The lender's sums only grow, so of two orders that have read the same limit the ledger books one.
+  // Optimistic concurrency: the limit account's sums only grow, so they serve as a version. Of 2
+  // requests that read the same sums, the ledger books one.
   const name = `the limit of account ${account.id} after ${lender?.debitsPosted ?? 0}/${lender?.creditsPosted ?? 0}`;
   const once = { day: 0, name, account: head.creditAccountId };
   const mark = { ...head, code: TransferCode.overdraftLimit, userData128: 0n };
@@ -141,7 +163,9 @@ async function fundsOf(institution: Institution, party: bigint): Promise<Funds> 
   );
 }
 
-/** Gives the product of the overdraft that the order begins, or null if it begins none. */
+/**
+ * Returns the loan product for the overdraft that this request creates, or null if it creates none.
+ */
 function productOf(
   institution: Institution,
   present: Present,
@@ -173,7 +197,10 @@ function productOf(
   );
 }
 
-/** Gives the transfer that brings the limit about, or null if it is there. Throws if the account can't take it. */
+/**
+ * Returns the transfer that changes the overdraft limit to `limit`, or null if it already has that
+ * value. Throws if the account doesn't allow the change.
+ */
 async function checkedChange(
   institution: Institution,
   funds: Funds,
@@ -188,7 +215,7 @@ async function checkedChange(
   if (block !== null) throw block;
   if (limit > funds.limit || change.amount <= availableOf(account)) return change;
   const used = await usedOf(institution, funds);
-  // A blocked amount that is more than the account has stands in the way, and uses nothing.
+  // A blocked amount above the balance would stop the transfer, although it uses none of the limit.
   if (used <= limit) return { ...change, flags: TransferFlag.overdrawing };
   throw new BankError(
     'over_limit',

@@ -1,6 +1,7 @@
-// The payments of a current account are many, and get archived. So the day's work notes what an overdraft
-// has used whenever that differs from the day before, and interest rests on these notes. One is a transfer
-// of 0 with the day in `userData32` and the amount in `userData128`.
+// Daily usage records of overdrafts. A current account has many payments, which get archived, so
+// interest can't be computed from them later. Instead, end-of-day processing records the overdrawn
+// amount whenever it differs from the day before. A record is a transfer of 0 with the day in
+// `userData32` and the amount in `userData128`.
 import { ArchivedError, limitAccountId, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, daysFrom } from '../basics/dates.ts';
@@ -10,13 +11,16 @@ import type { Bearer } from '../loans/charged.ts';
 import { principalsSince } from '../loans/uncharged.ts';
 import type { Overdraft } from './overdraft.ts';
 
-/** So much was used at the end of this day, and of those after it. Lists of these ascend by day. */
+/**
+ * The overdrawn amount at the end of `day`, which applies until the next record. Lists of these are
+ * sorted by day.
+ */
 export interface Use {
   readonly day: Day;
   readonly amount: bigint;
 }
 
-/** Each has two accounts to read, and one call takes 256. */
+/** Overdrafts per batch. Each has 2 accounts to read, and one call reads at most 256. */
 export const OVERDRAFTS_A_CALL = 128;
 
 export function usedOn(uses: readonly Use[], day: Day): bigint {
@@ -40,7 +44,10 @@ export function noteOf(overdraft: Overdraft, { day, amount }: Use): [Once, NewTr
   ];
 }
 
-/** Reads the notes of one unit's overdrafts, back to those that tell of these days. */
+/**
+ * Reads each overdraft's usage records, back to the one in force on its day in `firsts`. The
+ * overdrafts must all be in one unit.
+ */
 export async function notedUses(
   overdrafts: readonly Overdraft[],
   firsts: readonly Day[],
@@ -65,8 +72,9 @@ export async function notedUses(
 }
 
 /**
- * Works out from their accounts what one unit's overdrafts had used at the end of a closed day. That
- * includes what went beyond a limit, and is 0 without one. It is null if the day's payments are archived.
+ * Computes each overdraft's overdrawn amount at the end of a closed day from the account balances.
+ * It includes any excess over the limit, is 0 without a limit, and is null if the day's payments
+ * are archived. The overdrafts must all be in one unit.
  */
 export async function usedAtCut(
   overdrafts: readonly Overdraft[],
@@ -94,7 +102,10 @@ export async function usedAtCut(
   }
 }
 
-/** Works as `notedUses` through the closed day `last`, also if the day's work has not come that far. */
+/**
+ * Returns each overdraft's usage history from its day in `firsts` through the closed day `last`.
+ * Days that end-of-day processing has not recorded yet are computed from the balances.
+ */
 export async function usesThrough(
   overdrafts: readonly Overdraft[],
   firsts: readonly Day[],

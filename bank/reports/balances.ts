@@ -3,12 +3,13 @@ import type { Day } from '../basics/dates.ts';
 import { accountsOfTotals, resultAccountsOf, totalIn } from '../days/totals.ts';
 import type { Institution } from '../institution/institution.ts';
 
-/** Posted debits less posted credits, by code. They add up to 0. */
+/** Posted debits minus posted credits, by account code. They add up to 0. */
 export type Balances = ReadonlyMap<number, bigint>;
 
 /**
- * Gives the balances at the end of a closed day. A day's interest is booked after its cut, so the totals
- * up to that day that the closing balances lack are added. Before the first day there are none.
+ * Returns the balances by account code at the end of a closed day, or none before the first day. A
+ * day's interest is booked after its cut-off, so the interest totals up to that day that the
+ * closing balances are missing are added.
  */
 export async function balancesAfter(institution: Institution, day: Day): Promise<Balances> {
   const { client, controlRecords, firstDay } = institution;
@@ -33,7 +34,7 @@ export async function balancesAfter(institution: Institution, day: Day): Promise
   return sums;
 }
 
-/** Gives `a` plus `sign` times `b`, for the codes of both. */
+/** Returns `a + sign * b` for each account code in either map. */
 export function combined(a: Balances, sign: 1n | -1n, b: Balances): Balances {
   const codes = [...new Set([...a.keys(), ...b.keys()])];
   return new Map(codes.map((code) => [code, (a.get(code) ?? 0n) + sign * (b.get(code) ?? 0n)]));

@@ -10,12 +10,18 @@ import { withOverdrawn } from './overdrawn.ts';
 import { closedDay } from './reports.ts';
 import { notWorked, yearEndsOf } from './year-end.ts';
 
-/** Amounts are in minor units, and debits are positive. `opening` and `change` add up to `closing`. */
+/**
+ * One account code's movement on one day. Amounts are in minor units, debits are positive, and
+ * `opening + change = closing`.
+ */
 export interface JournalLine {
   readonly day: Day;
-  /** A `year_end` line has what was taken to retained earnings, and comes before the `day` line of its code. */
+  /**
+   * `day` for the day's ordinary movement. `year_end` for the amount moved to retained earnings,
+   * which precedes the code's `day` line.
+   */
   readonly kind: 'day' | 'year_end';
-  /** Code 0 has what was on its way between units. */
+  /** The account code. Code 0 holds the amounts that were in transit between units. */
   readonly code: number;
   readonly name: string;
   readonly class: CodeClass | null;
@@ -25,10 +31,13 @@ export interface JournalLine {
 }
 
 export interface Journal {
-  /** Both days are included. */
+  /** The first day of the period. Both `from` and `to` are inclusive. */
   readonly from: Day;
   readonly to: Day;
-  /** These ascend by day. A code whose three amounts are 0 has none. A day's changes add up to 0. */
+  /**
+   * The lines in order of day. A code whose 3 amounts are all 0 has no line. Each day's changes add
+   * up to 0.
+   */
   readonly lines: readonly JournalLine[];
 }
 
@@ -36,9 +45,9 @@ export const JOURNAL_DAYS_MAX = 366;
 const DAYS_AT_ONCE = 8;
 
 /**
- * Gives each day's balances by code, for the general ledger. By default it ends with the last closed day,
- * and begins with that day's month. Rejects with `day_not_closed`, and with `day_not_worked` while a
- * figure could still change.
+ * Returns each day's opening balance, change and closing balance by account code, for export to a
+ * general ledger. `to` defaults to the last closed day, and `from` to the 1st of its month. Rejects
+ * with `day_not_closed`, or with `day_not_worked` while the last day's interest is not booked.
  */
 export async function journal(
   institution: Institution,

@@ -13,9 +13,10 @@ import type { Balances } from './balances.ts';
 const { overdraftLimit, overdraftInterest, overdrawn } = OverdraftCode;
 
 /**
- * Gives a closed day's balances as the customers see theirs: limits are taken out, and overdrawn accounts
- * stand apart from those with money. The accounts tell that, so the day's work needs to read none of them.
- * With `ifLent` they are read only for a day with a limit, and the balances of other days stay net.
+ * Reclassifies a closed day's balances for reports: removes overdraft limits, and moves overdrawn
+ * accounts from liabilities to their own asset code. It scans the accounts to do so, which spares
+ * end-of-day processing from reading them. With `ifLent`, a day without any overdraft limit is
+ * returned unchanged.
  */
 export async function withOverdrawn(
   institution: Institution,
@@ -28,11 +29,11 @@ export async function withOverdrawn(
   const lenders = new Map<bigint, Account>();
   const codes = [...balances.keys()].filter((code) => code !== CLEARING);
   const owed = codes.filter((code) => chart.get(code)?.class === 'liability');
-  // The recipe's limits have a code of the institution's choice.
+  // Limits booked as in docs/recipes/overdraft.ts have a code of the institution's choice.
   const mayLend = (code: number) => code === overdraftLimit || !BANK_CHART.has(code);
   for (const code of codes.filter((one) => mayLend(one) && balances.get(one)! > 0n))
     await scan(institution, day, code, (one) => isLimitId(one.id) && lenders.set(one.id, one));
-  // An institution may have had the code of the limits for accounts of its own.
+  // An institution may have used the limits' code for unrelated accounts.
   const hasOrders = institution.version >= 3 && balances.has(overdraftInterest);
   if (ifLent && lenders.size === 0 && !hasOrders) return sums;
   for (const code of owed) {
@@ -52,7 +53,10 @@ export async function withOverdrawn(
   return sums;
 }
 
-/** Hands over the accounts with a code, and gives false if some are left out because their rows are archived. */
+/**
+ * Passes each account with this code, as of the end of `day`, to `take`. Returns false if some were
+ * skipped because their transfers are archived.
+ */
 async function scan(
   institution: Institution,
   day: Day,
@@ -69,7 +73,10 @@ async function scan(
   }
 }
 
-/** Behind the horizon, only the bank's own notes tell what current accounts had used. */
+/**
+ * Reclassifies overdrawn current accounts in `sums` from the recorded daily overdraft usage. Used
+ * for archived days, whose account balances can't be read.
+ */
 async function moveNoted(
   institution: Institution,
   day: Day,

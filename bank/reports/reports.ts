@@ -10,8 +10,9 @@ import { yearEndsOf } from './year-end.ts';
 
 export interface ReportLine {
   /**
-   * Only `code` and `unclassified` lines have a code. `memo_difference` is what was booked between memo
-   * accounts and others.
+   * What the line shows. Only `code` and `unclassified` lines have an account code.
+   * `memo_difference` is the net amount booked between memo (off-balance-sheet) accounts and other
+   * accounts.
    */
   readonly kind:
     | 'code'
@@ -22,52 +23,74 @@ export interface ReportLine {
     | 'result';
   readonly code: number | null;
   readonly name: string;
-  /** In minor units, and positive on the section's usual side. */
+  /**
+   * The amount in minor units, positive on the section's normal side (debit for assets, credit for
+   * liabilities).
+   */
   readonly amount: bigint;
 }
 
-/** Codes ascend, and those with an amount of 0 are left out. */
+/**
+ * A section of a financial report with its total. Account codes are in ascending order, and those
+ * with an amount of 0 are left out.
+ */
 export interface ReportSection {
   readonly lines: readonly ReportLine[];
   readonly total: bigint;
 }
 
-/** The total of `assets` is that of `liabilities` and `equity` together. */
+/**
+ * The balance sheet at the end of a closed day. Total `assets` equal `liabilities` plus `equity`.
+ */
 export interface BalanceSheet {
   readonly day: Day;
-  /** False while the report lacks interest that `day run` has yet to book. */
+  /**
+   * False while the report is provisional, because end-of-day processing (`day run`) has not booked
+   * all its interest.
+   */
   readonly isInterestBooked: boolean;
   readonly assets: ReportSection;
   readonly liabilities: ReportSection;
-  /** It ends with the results of earlier years and of the calendar year. */
+  /**
+   * The equity accounts, followed by the results of earlier years and of the current calendar year.
+   */
   readonly equity: ReportSection;
-  /** These are off the balance sheet. Debits are positive. */
+  /** Memo accounts, which are off the balance sheet. Debits are positive. */
   readonly memo: ReportSection;
 }
 
 export interface ProfitAndLoss {
-  /** Both days are included. */
+  /** The first day of the period. Both `from` and `to` are inclusive. */
   readonly from: Day;
   readonly to: Day;
-  /** False while the report lacks interest that `day run` has yet to book. */
+  /**
+   * False while the report is provisional, because end-of-day processing (`day run`) has not booked
+   * all its interest.
+   */
   readonly isInterestBooked: boolean;
   readonly income: ReportSection;
   readonly expenses: ReportSection;
-  /** Income less expenses. */
+  /** Income minus expenses, in minor units. */
   readonly result: bigint;
-  /** The changes of codes without a class, which the result leaves out. Credits are positive. */
+  /**
+   * Changes on account codes that the chart of accounts doesn't classify, which `result` leaves
+   * out. Credits are positive.
+   */
   readonly unclassified: ReportSection;
 }
 
 const [DEBIT, CREDIT] = [1n, -1n];
 
-/** Gives the balance sheet at the end of a closed day, by default the last. Rejects with `day_not_closed`. */
+/**
+ * Returns the balance sheet at the end of a closed day, by default the last. Rejects with
+ * `day_not_closed`.
+ */
 export async function balanceSheet(institution: Institution, asked?: Day): Promise<BalanceSheet> {
   const day = await closedDay(institution, 'day', asked);
   const { chart, changes, after: net, ...known } = await read(institution, startOfYear(day), day);
   const after = await withOverdrawn(institution, chart, day, net);
   const memo = sectionOf(linesOf(chart, after, 'memo', DEBIT));
-  // What has no class is an asset if it has a debit balance, and a liability otherwise.
+  // An unclassified amount is an asset if it is a debit balance, and a liability otherwise.
   const others = [
     ...linesOf(chart, after, undefined, DEBIT),
     line('between_units', 'Money between units', after.get(CLEARING) ?? 0n),
@@ -93,8 +116,9 @@ export async function balanceSheet(institution: Institution, asked?: Day): Promi
 }
 
 /**
- * Gives the profit and loss account of closed days. By default it ends with the last one, and begins
- * with that day's calendar year. It never begins before the first day. Rejects with `day_not_closed`.
+ * Returns the profit and loss account for a range of closed days. `to` defaults to the last closed
+ * day, and `from` to 1 January of its year, but never precedes the institution's first day. Rejects
+ * with `day_not_closed`.
  */
 export async function profitAndLoss(
   institution: Institution,
@@ -136,9 +160,13 @@ export async function closedDay(
   );
 }
 
-/** `changes` leave out what the end of a year has taken to retained earnings. */
+/**
+ * Reads the chart of accounts, the balances after `to`, and their `changes` since `from`, excluding
+ * year-end transfers to retained earnings.
+ */
 async function read(institution: Institution, from: Day, to: Day) {
-  // In this order, so that totals which are booked meanwhile are never claimed and missing.
+  // Check this first, so that totals booked meanwhile are never reported as included when they are
+  // not.
   const isBooked = await isInterestBooked(institution, to);
   const before = await balancesAfter(institution, from - 1);
   const [after, chart] = await Promise.all([balancesAfter(institution, to), chartOf(institution)]);
@@ -155,7 +183,10 @@ function startOfYear(day: Day): Day {
   return Date.UTC(partsOf(day).year, 0, 1) / DAY_MS;
 }
 
-/** Without a class, gives the codes that the chart lacks. */
+/**
+ * Returns the report lines of one class of accounts, or of the codes missing from the chart if
+ * `codeClass` is undefined. `side` is 1 to show debits as positive, and -1 for credits.
+ */
 function linesOf(
   chart: Chart,
   balances: Balances,

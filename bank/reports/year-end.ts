@@ -1,7 +1,8 @@
-// The end of a year is one chain: a control record with the year in `userData32` and the code of the
-// retained earnings in `userData128`, and then a transfer for each code of income or expense, with that
-// code in `userData32`. Those go from accounts of the bank's own, so no other account is touched, and
-// the code's sum begins the year at 0. Reports know the chain, and leave it out of profit and loss.
+// Year-end closing. It is one chain: a control record with the year in `userData32` and the
+// retained earnings code in `userData128`, then a transfer for each income or expense code, with
+// that code in `userData32`. These transfers use dedicated accounts, so no other account's balance
+// changes, yet each code's sum starts the year at 0. Reports leave the chain out of profit and
+// loss.
 import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
@@ -18,27 +19,36 @@ import { type Balances, balancesAfter, combined } from './balances.ts';
 
 export interface ClosedYear {
   readonly year: number;
-  /** The retained earnings have this account code, and the result is on this account. */
+  /**
+   * The account code of the retained earnings. `accountId` is the account with this code that
+   * received the result.
+   */
   readonly code: number;
   readonly accountId: bigint;
-  /** Income less expenses, with those of earlier years that were not closed by themselves. */
+  /** Income minus expenses, including those of earlier years that were not closed separately. */
   readonly result: bigint;
-  /** The transfers count for this business day. */
+  /** The business day on which the year-end transfers were booked. */
   readonly bookedOn: Day;
 }
 
 interface YearEnd extends ClosedYear {
   readonly changes: Balances;
-  /** So many control records of years come up to this one. Strays count, as in earlier releases. */
+  /**
+   * The 1-based position of this record among all year-end records, used in the next one's
+   * idempotency key. Foreign records count too, as in earlier releases.
+   */
   readonly place: number;
 }
 
-/** No day has this page of the diary. */
+/**
+ * The page number under which year-end records are stored among the control records. It collides
+ * with no day's page.
+ */
 const YEARS_PAGE = 0xffff_fffe;
 
 /**
- * Takes the result of a calendar year to an account of retained earnings with this code, whose class must
- * be equity. The year's last day must have its interest. A repeat changes nothing.
+ * Moves a calendar year's result to the retained earnings account with this code, whose class must
+ * be equity. The interest of the year's last day must be booked. Idempotent.
  */
 export async function closeYear(
   institution: Institution,
@@ -139,7 +149,9 @@ function transferOf(
   };
 }
 
-/** Gives the years that are closed, in order. */
+/**
+ * Returns the closed years in booking order, each with the balance changes that its closing made.
+ */
 export async function yearEndsOf(institution: Institution): Promise<YearEnd[]> {
   const { client, controlRecords, ledger } = institution;
   const { today } = await institution.present();
@@ -158,7 +170,7 @@ export async function yearEndsOf(institution: Institution): Promise<YearEnd[]> {
     if (!heads.has(head)) continue;
     const code = Number(head.userData128);
     const accountId = institution.coded('retained', code);
-    // The members of a chain have timestamps that follow each other.
+    // The transfers of a chain have consecutive timestamps.
     const members = rows.filter(
       (row, at) =>
         at > i &&

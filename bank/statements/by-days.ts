@@ -19,44 +19,59 @@ import { balanceOf, otherOf, seenBy } from './rows.ts';
 
 export interface StatementRequest {
   readonly accountId: bigint;
-  /** Both days are included. By default the period ends today, and begins with the month of its last day. */
+  /**
+   * The first business day of the statement. Defaults to the 1st of the month of `to`, which
+   * defaults to today. Both are inclusive.
+   */
   readonly from?: Day | undefined;
   readonly to?: Day | undefined;
-  /** Gives at most so many lines. */
+  /** Maximum number of lines on the page. */
   readonly limit: number;
-  /** The `next` of the page before. */
+  /** The pagination cursor: the previous page's `next`. */
   readonly after?: bigint | undefined;
 }
 
 export interface StatementLine extends Dates {
   readonly transfer: AccountTransfer;
-  /** Credits are positive. */
+  /** The amount in minor units. Credits are positive. */
   readonly amount: bigint;
   /** The balance after this line. */
   readonly balance: bigint;
-  /** The bank's words for one of its own bookings. */
+  /**
+   * A readable label for a booking that the bank made, such as "Interest". Null for other
+   * transfers.
+   */
   readonly description: string | null;
   readonly other: Party;
 }
 
-/** A customer's statement has what moved money. An overdraft limit is in no balance but `available`. */
+/**
+ * A page of a customer's account statement. It lists only transfers that moved money. The overdraft
+ * limit is included in `available`, but in no other balance.
+ */
 export interface CustomerStatement {
   readonly name: string | null;
   readonly from: Day;
   readonly to: Day;
-  /** True if the last day is closed, so that nothing can be added. */
+  /** True if the period's last day is closed, so that no more lines can be added. */
   readonly isFinal: boolean;
-  /** These four are of the whole period, on every page. */
+  /**
+   * The opening balance of the whole period. Like `closing`, `available` and `overdraftLimit`, it
+   * is the same on every page.
+   */
   readonly opening: bigint;
   readonly closing: bigint;
   readonly available: bigint;
   readonly overdraftLimit: bigint;
   readonly lines: readonly StatementLine[];
-  /** Null on the last page. */
+  /** The cursor to pass as `after` for the next page, or null on the last page. */
   readonly next: bigint | null;
 }
 
-/** Gives a page of an account's statement for some business days, as `evenkeel statement` prints it. */
+/**
+ * Returns a page of an account's statement for a range of business days, as `evenkeel statement`
+ * prints it.
+ */
 export async function readStatement(
   institution: Institution,
   asked: StatementRequest,
@@ -139,7 +154,7 @@ export async function readStatement(
   };
 }
 
-/** Gives the account, and the one that lends it an overdraft limit. */
+/** Returns a customer's account, and the account that funds its overdraft limit, if any. */
 async function accountsOf(
   { client, ledger }: Institution,
   id: bigint,

@@ -18,7 +18,7 @@ import {
 import { DAY_MS, type Day, formatDay } from '../basics/dates.ts';
 import { MS_NS } from '../institution/calendar.ts';
 
-// Statements for customers and camt.053 take their words and dates from here.
+// The descriptions and dates of statement lines, shared by customer statements and camt.053.
 
 export type Booking = Pick<
   Transfer,
@@ -41,8 +41,8 @@ const { cash, accrued, corrections, interestIncome, losses } = OwnCode;
 const { overdraftInterest } = OverdraftCode;
 
 /**
- * The words for the bank's bookings, by transfer code and by the code of an account that the transfer
- * passes. Any program may use these transfer codes, so the code alone does not tell.
+ * Statement descriptions of the bank's transfers, by transfer code and then by the code of one of
+ * their accounts. Any program may use these transfer codes, so the code alone is not enough.
  */
 const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   [TransferCode.limit]: { [undrawn]: 'Credit line', [LaterBorrowerCode.overLimit]: 'Credit line' },
@@ -92,7 +92,10 @@ const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   },
 };
 
-/** The words for the bookings of deposits, each with the account that it debits, or else credits. */
+/**
+ * Statement descriptions of deposit transfers, by transfer code. Each has the id suffix of the
+ * account that identifies it, and whether that account is debited.
+ */
 const DEPOSIT_WORDS: Readonly<
   Record<number, readonly [words: string, end: number, isDebit: boolean]>
 > = {
@@ -106,14 +109,20 @@ const DEPOSIT_WORDS: Readonly<
   [TransferCode.depositImported]: ['Imported', IdEnd.deposit, false],
 };
 
-/** A transfer with one of these codes names its day, if it passes this account of the institution. */
+/**
+ * Transfer codes that carry a value day in `userData32`, each with the code of the institution's
+ * account that the transfer must touch for that.
+ */
 const BACKDATED: Readonly<Record<number, number>> = {
   [TransferCode.backdatedDraw]: cash,
   [TransferCode.backdatedRepayment]: cash,
   [TransferCode.correction]: corrections,
 };
 
-/** An instalment loan's transfer with one of these codes names its day, if it passes the current account. */
+/**
+ * Codes of an instalment loan's transfers that carry a value day in `userData32` if they touch the
+ * current account.
+ */
 const OF_STEPS: readonly number[] = [
   TransferCode.draw,
   TransferCode.payment,
@@ -121,10 +130,16 @@ const OF_STEPS: readonly number[] = [
   TransferCode.paidIn,
 ];
 
-/** This is 9999-12-31. Another program may have put any number where a correction has its day. */
+/**
+ * 9999-12-31, the cap on value days. Another program may have put any number where a correction has
+ * its day.
+ */
 const DAY_MAX = 2_932_896;
 
-/** Says what one of the bank's own bookings is. Gives null for any other transfer. */
+/**
+ * Returns the statement description of a transfer that the bank booked, such as "Interest, loan 2",
+ * or null for any other transfer.
+ */
 export function wordsOf(booking: Booking): string | null {
   const { debitAccountId: debit, creditAccountId: credit } = booking;
   if (debit === limitAccountId(credit) || credit === limitAccountId(debit))
@@ -137,7 +152,10 @@ export function wordsOf(booking: Booking): string | null {
   return loan ? `${words}, loan ${loan}` : words;
 }
 
-/** Says what the bank has booked for a deposit. Gives null for any other transfer. */
+/**
+ * Returns the statement description of a transfer that the bank booked for a deposit, or null for
+ * any other transfer.
+ */
 export function depositWordsOf(booking: Booking): string | null {
   const { code, debitAccountId, creditAccountId } = booking;
   const [words, end, isDebit] = DEPOSIT_WORDS[code] ?? [];
@@ -145,7 +163,10 @@ export function depositWordsOf(booking: Booking): string | null {
   return isOwn && hasIdEnd(isDebit ? debitAccountId : creditAccountId, end!) ? words : null;
 }
 
-/** Says for which loan the bank has booked on a current account. Gives null for any other transfer. */
+/**
+ * Returns the number of the loan for which the bank booked this transfer on a current account, or
+ * null for any other transfer.
+ */
 export function loanNumberOf(booking: Booking): number | null {
   const { ledger, debitAccountId, creditAccountId, userData64 } = booking;
   const isSeen = [debitAccountId, creditAccountId].some((id) => hasBankId(id, ledger, current));
@@ -153,7 +174,10 @@ export function loanNumberOf(booking: Booking): number | null {
   return isOfLoan && booking.code !== TransferCode.overdraftInterest ? Number(userData64) : null;
 }
 
-/** A credit line with a number begins some orders with a higher code. */
+/**
+ * Returns the transfer code without the `NUMBERED_CODES` offset that some transfers of numbered
+ * credit lines have.
+ */
 function plainCodeOf({ code, userData64 }: Booking): number {
   return code > NUMBERED_CODES && userData64 > 0n ? code - NUMBERED_CODES : code;
 }
@@ -166,7 +190,10 @@ function plainWordsOf(booking: Booking): string | null {
   return account === null ? null : WORDS[plainCodeOf(booking)]![account]!;
 }
 
-/** Gives the code of the account that tells what one of the bank's bookings is, and else null. */
+/**
+ * Returns the code of the account that identifies what kind of booking one of the bank's transfers
+ * is (see `LABELS`), or else null.
+ */
 export function bankAccountOf(booking: Booking): number | null {
   const { ledger, debitAccountId, creditAccountId } = booking;
   if (!isBanksTransfer(booking)) return null;
@@ -179,8 +206,9 @@ export function bankAccountOf(booking: Booking): number | null {
 }
 
 /**
- * Gives the note's value day, the day of a correction, of an instalment loan's payment or of a deposit's interest, or else `booked`, the business day of the
- * booking. `booked` is null where that is not known, and `firstDay` then 0.
+ * Returns a transfer's value date: the one in its note, else the one stored in a correction, an
+ * instalment loan's payment or a deposit's interest, else its business day `booked`. If the
+ * business day is unknown, pass null, and 0 for `firstDay`.
  */
 export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day): string | null {
   const { code, ledger, debitAccountId, creditAccountId, userData32, note } = booking;
@@ -192,7 +220,7 @@ export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day):
     (OF_STEPS.includes(code) ? Boolean(loanNumberOf(booking)) : depositWordsOf(booking) !== null);
   if (!isOfStep && !passes(debitAccountId) && !passes(creditAccountId))
     return booked === null ? null : formatDay(booked);
-  // The day that a correction names may be a first day that was corrected since.
+  // A correction may name a first day that has been corrected since.
   return formatDay(Math.min(Math.max(userData32, firstDay), booked ?? DAY_MAX));
 }
 
@@ -201,7 +229,10 @@ export interface Dates {
   readonly valueDay: string;
 }
 
-/** The account's unit booked the transfer at `booked`. Without a business day, dates are in UTC. */
+/**
+ * Returns a statement line's booking date and value date. `booked` is the timestamp at which the
+ * account's unit booked the transfer. Without a `businessDay`, dates are in UTC.
+ */
 export function datesOfLine(
   booking: Booking,
   booked: bigint,

@@ -5,7 +5,7 @@ import type { Directory } from './parties.ts';
 
 const NAMES_AT_ONCE = 16;
 
-/** Reads the names of a ledger's accounts, each once. */
+/** A cache of the IBANs and account numbers of a ledger's accounts, for statements. */
 export class AccountNames implements Directory {
   readonly isInstitution: boolean;
   readonly #names = new Map<bigint, readonly string[]>();
@@ -16,7 +16,10 @@ export class AccountNames implements Directory {
     this.#client = client;
   }
 
-  /** Gives none for an account that was not read. */
+  /**
+   * Returns an account's IBANs and account numbers, oldest first. Empty unless `read` has loaded
+   * the account.
+   */
   readonly namesOf = (accountId: bigint): readonly string[] => this.#names.get(accountId) ?? [];
 
   async read(ids: readonly bigint[], timeoutMs?: number): Promise<true> {

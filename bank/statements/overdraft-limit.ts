@@ -4,8 +4,8 @@ import type { Period } from './periods.ts';
 import { balanceOf } from './rows.ts';
 
 /**
- * Takes an overdraft limit out of a statement's balances, where it stands as a credit from `lender`.
- * `lent` is the same period on that account.
+ * Removes the overdraft limit from a statement's balances, which include it as a credit from the
+ * limit account `lender`. `lent` is the same period on that account.
  */
 export function withoutLimit<
   Statement extends { readonly period: Period; readonly rows: AsyncIterable<AccountTransfer> },
@@ -22,7 +22,7 @@ export function withoutLimit<
   });
   async function* rows(): AsyncGenerator<AccountTransfer, void, undefined> {
     for await (const chunk of inChunks(statement.rows)) {
-      // Both accounts are in one unit, so its times order the rows of both.
+      // Both accounts are in one unit, so its timestamps order the rows of both.
       const [from, to] = [chunk[0]!.bookedTimestamp, chunk.at(-1)!.bookedTimestamp];
       const query = { from, to, balances: true };
       const changes = await Array.fromAsync(client.statement(lender.id, query));

@@ -3,25 +3,37 @@ import { isIban, plainName } from '../names/name.ts';
 import type { Booking } from './line.ts';
 
 export interface Party {
-  /** Null if the statement must not show it. */
+  /**
+   * The party's account id, or null if it is hidden because it may be one of the bank's internal
+   * accounts.
+   */
   readonly accountId: bigint | null;
   /** An IBAN or account number. */
   readonly number: string | null;
   readonly name: string | null;
 }
 
-/** What a statement knows of the accounts of its ledger. */
+/**
+ * What a statement needs to know about a ledger: its accounts' IBANs and account numbers, and
+ * whether it is a bank's.
+ */
 export interface Directory {
   readonly namesOf: (accountId: bigint) => readonly string[];
   readonly isInstitution: boolean;
 }
 
-/** Of an account's names, oldest first, statements show the first IBAN, or else the first name. */
+/**
+ * Picks the name that statements show from an account's names, given oldest first: the first IBAN,
+ * or else the first name.
+ */
 export function shownName(names: readonly string[]): string | null {
   return names.find(isIban) ?? names[0] ?? null;
 }
 
-/** Gives both parties as one side's statement shows them, and whether both are customers. */
+/**
+ * Returns the account holder and the counterparty of a transfer as the holder's statement shows
+ * them. `isInternal` is true if both are customers.
+ */
 export function partiesOf(
   { debitAccountId, creditAccountId, ledger, note }: Booking,
   isCredit: boolean,
@@ -33,7 +45,7 @@ export function partiesOf(
   const [name, number] = [note?.partyName || null, note?.partyAccount || null];
   const partyAccount = number === null ? '' : (plainName(number) ?? number);
   const role = roleOfParty({ ledger, isCredit, partyAccount }, holder, other);
-  // Where customers' accounts have names, one without may be the bank's.
+  // Where customers' accounts have names, an unnamed account may be the bank's.
   const mayBeBanks = !isCustomers(other, ledger) && (isInstitution || holder.names.length > 0);
   const isHidden = isBanksOwn(other.id, ledger) || (mayBeBanks && !isBanksOwn(holder.id, ledger));
   return {

@@ -19,7 +19,7 @@ const NOTHING: Balances = {
   creditsPending: 0n,
 };
 
-/** Gives an account's balances at the end of a closed business day. */
+/** Returns an account's balances at the end of a closed business day. */
 export async function balancesOn(
   client: EvenkeelClient,
   account: Account,
@@ -30,14 +30,14 @@ export async function balancesOn(
 
 type Query = AccountTransfersQuery & { readonly limit?: number };
 
-/** A span of an account's history. */
+/** A period of an account's history: its transfers, and its opening and closing balances. */
 export interface Period {
   readonly rows: (query: Query) => AsyncIterable<AccountTransfer>;
   readonly opening: () => Promise<Balances>;
   readonly closing: () => Promise<Balances>;
 }
 
-/** Both times are included. */
+/** Returns the period of an account's history between 2 ledger timestamps, both inclusive. */
 export function periodOfTimes(
   client: EvenkeelClient,
   { id, timestamp }: Account,
@@ -55,7 +55,10 @@ export function periodOfTimes(
   };
 }
 
-/** Gives an account's business days from `first` to `last`, which have begun. `today` is the open one. */
+/**
+ * Returns the period of an account's history from business day `first` to `last`, both of which
+ * must have begun. `today` is the open business day.
+ */
 export async function businessDays(
   institution: Institution,
   account: Account,
@@ -77,7 +80,7 @@ export async function businessDays(
   const from = [...spans.values()].reduce((a, b) => (b.from < a ? b.from : a), NEVER);
   const to = [...spans.values()].reduce((a, b) => (b.to > a ? b.to : a), 0n);
   const times = periodOfTimes(client, account, to === NEVER ? { from } : { from, to });
-  // Each unit was cut at a time of its own, but a day that is not closed ends for all at midnight.
+  // Each unit has its own cut-off for a closed day, but an open day ends at midnight for all.
   const balancesAt = (day: Day, otherwise: () => Promise<Balances>) => () =>
     isSpread(account) && day >= firstDay && day < today
       ? closingBalances(institution, account, day)
@@ -99,7 +102,7 @@ export async function businessDays(
     }
   }
   async function* rows(query: Query): AsyncGenerator<AccountTransfer, void, undefined> {
-    // A date that was missed shares its cut with the day before, and so has no transfers.
+    // A missed date shares its cut-off with the day before, and so has no transfers.
     if (from > to) return;
     if (!isSpread(account)) yield* times.rows(query);
     else if (!query.reversed) yield* spreadRows(query);
@@ -113,7 +116,7 @@ export async function businessDays(
   return { rows, opening, closing: balancesAt(last, times.closing) };
 }
 
-/** A unit booked a day's transfers within these times, both included. */
+/** The inclusive range of timestamps that a statement's period covers in one unit. */
 interface Span {
   readonly from: bigint;
   readonly to: bigint;
@@ -131,7 +134,10 @@ async function institutionWith(client: EvenkeelClient, account: Account): Promis
   throw new BankError('institution_unknown', `--day: ledger ${account.ledger} is no institution`);
 }
 
-/** Each unit has a part of a spread account, and was cut at a time of its own. */
+/**
+ * Returns an account's balances at the end of a closed day. A spread (sharded) account is summed
+ * over all units, each at its own cut-off.
+ */
 async function closingBalances(
   institution: Institution,
   account: Account,
@@ -168,7 +174,10 @@ function sum(parts: readonly Balances[]): Balances {
   };
 }
 
-/** A reservation that expires leaves no row, so only what is posted can be followed. */
+/**
+ * Applies a transfer to running balances. Only posted amounts are tracked, because an expired hold
+ * leaves no row.
+ */
 function posted(before: Balances, { flags, amount }: AccountTransfer, isDebit: boolean): Balances {
   const isPosted = (flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
   return {

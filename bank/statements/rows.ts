@@ -13,7 +13,9 @@ export function balanceOf({ creditsPosted, debitsPosted }: Balances): bigint {
   return creditsPosted - debitsPosted;
 }
 
-/** Gives the transfer from the account's side, where credits are positive and debits negative. */
+/**
+ * Returns a transfer's effect as seen from one account, with credits positive and debits negative.
+ */
 export function seenBy(accountId: bigint, transfer: AccountTransfer) {
   const isDebit = transfer.debitAccountId === accountId;
   const signed = isDebit ? -transfer.amount : transfer.amount;
@@ -21,11 +23,17 @@ export function seenBy(accountId: bigint, transfer: AccountTransfer) {
   const { balances } = transfer;
   return {
     isDebit,
-    /** The amount that the transfer added to credits - debits posted. */
+    /**
+     * The transfer's change to the posted balance (credits minus debits). 0 for a hold or a void.
+     */
     change: (transfer.flags & unposted) === 0 ? signed : 0n,
-    /** The credits - debits posted after the transfer. */
+    /**
+     * Posted credits minus debits after the transfer, or 0 if the row was read without balances.
+     */
     balance: balances === undefined ? 0n : balances.creditsPosted - balances.debitsPosted,
-    /** The credits - debits pending after the transfer. */
+    /**
+     * Pending credits minus debits after the transfer, or 0 if the row was read without balances.
+     */
     pending: balances === undefined ? 0n : balances.creditsPending - balances.debitsPending,
   };
 }

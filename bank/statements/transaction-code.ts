@@ -7,7 +7,10 @@ import {
 } from '../basics/chart.ts';
 import { type Booking, bankAccountOf, depositWordsOf } from './line.ts';
 
-/** The subfamilies of loans, by the code of the account that tells what a booking is. */
+/**
+ * ISO 20022 subfamily codes of loan bookings, by the code of the account that identifies the kind
+ * of booking.
+ */
 const OF_LOANS: Readonly<Record<number, string>> = {
   [BorrowerCode.principal]: 'PPAY',
   [BorrowerCode.interestDue]: 'INTR',
@@ -27,17 +30,23 @@ const OF_DEPOSITS: Readonly<Record<number, string>> = {
   [TransferCode.depositImported]: 'DPST',
 };
 
-/** The id of a reversal by docs/recipes/reversal.ts differs from the original's in this bit. */
+/**
+ * The bit in which the id of a reversal made as in docs/recipes/reversal.ts differs from the
+ * original transfer's id.
+ */
 const REVERSED_BIT = 1n << 79n;
 const REFUSALS_BITS = 0x7fffn << 64n;
 
-/** A reversal on a credit line begins with a transfer of 0 with one of these codes. */
+/** Codes of the transfer of 0 that begins the reversal of a credit line's repayment. */
 export const REVERSAL_CODES: readonly number[] = [
   TransferCode.reversal,
   TransferCode.reversal + NUMBERED_CODES,
 ];
 
-/** True if the booking takes back an earlier one. `orders` has the ids of those transfers of 0. */
+/**
+ * Whether a booking reverses an earlier one. `orders` has the ids of the transfers that begin
+ * credit-line reversals (`REVERSAL_CODES`), by which their corrections are recognized.
+ */
 export function isReversal(booking: Booking, orders?: ReadonlySet<bigint>): boolean {
   const { id, code, userData128 } = booking;
   const isOfOrder = code === TransferCode.correction && orders?.has(userData128);
@@ -45,7 +54,10 @@ export function isReversal(booking: Booking, orders?: ReadonlySet<bigint>): bool
   return userData128 !== 0n && ((id ^ userData128) & ~REFUSALS_BITS) === REVERSED_BIT;
 }
 
-/** Gives ISO 20022's bank transaction code. `isInternal` means that both sides are customers. */
+/**
+ * Returns a booking's ISO 20022 bank transaction code. `isInternal` means that both sides are
+ * customers.
+ */
 export function transactionCodeOf(
   booking: Booking,
   isCredit: boolean,
@@ -59,7 +71,7 @@ export function transactionCodeOf(
     const isDraw = account === BorrowerCode.principal && booking.code === TransferCode.draw;
     return ['LDAS', 'CSLN', isDraw ? 'DDWN' : (OF_LOANS[account] ?? 'OTHR')];
   }
-  // A reversal has the family of the payment that it takes back.
+  // A reversal has the family of the payment that it reverses.
   if (isReversal(booking)) return ['PMNT', isCredit ? 'ICDT' : 'RCDT', 'RRTN'];
   return ['PMNT', isCredit ? 'RCDT' : 'ICDT', isInternal ? 'BOOK' : 'OTHR'];
 }

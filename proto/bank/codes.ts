@@ -1,6 +1,9 @@
-// The codes of the bank's accounts and transfers. The files that the comments name are in bank/.
+// The codes of the bank's accounts and transfers. File names in the comments are relative to bank/.
 
-/** A borrower has these accounts under one party, hence in one unit. */
+/**
+ * Account codes of a borrower's current account and loan. These accounts share one party (id
+ * prefix), and so one unit.
+ */
 export const BorrowerCode = {
   current: 2010,
   principal: 1110,
@@ -9,32 +12,48 @@ export const BorrowerCode = {
   undrawn: 9010,
 } as const;
 
-/** A loan gets each of these memo accounts when it first needs it. */
+/** Codes of a loan's auxiliary accounts, each of which is created when first needed. */
 export const LaterBorrowerCode = {
-  /** This much is drawn beyond the limit. */
+  /** Memo account: the principal drawn beyond the credit limit. */
   overLimit: 9011,
-  /** This much of an instalment loan can be collected. */
+  /** Memo account: the amount of an instalment loan that is due and can be collected. */
   overdue: 9030,
-  /** This much was written off, and is not recovered. */
+  /** Memo account: the amount written off and not yet recovered. */
   writtenOff: 9040,
-  /** This much of an instalment loan's interest and penalty is no income until it is paid. It is no memo. */
+  /**
+   * Interest in suspense (non-accrual): an instalment loan's interest and penalties that become
+   * income only when paid. Not a memo account.
+   */
   suspense: 1129,
-  /** An instalment loan whose contract no longer gives its rate or its due days owes this much. */
+  /**
+   * Memo account: the pay-off amount of an instalment loan whose rate or due dates differ from its
+   * original contract. End-of-day processing finds such loans by this balance.
+   */
   ownTerms: 9031,
 } as const;
 
-/** A current account gets the first two with its first overdraft. Only reports have the third. */
+/**
+ * Account codes for overdrafts. The accounts for the limit and for interest due are created with a
+ * current account's first overdraft. `overdrawn` exists only as a line in reports.
+ */
 export const OverdraftCode = {
   overdraftLimit: 9050,
   overdraftInterest: 1140,
   overdrawn: 1141,
 } as const;
 
-/** The institution's own accounts are spread. Each has a code of its own, so a cut has its balance. */
+/**
+ * Codes of the institution's general-ledger accounts, which are spread (sharded) over all units.
+ * Each has its own code, so a trial balance shows its balance. `diary` and `diaryContra` hold the
+ * control records.
+ */
 export const OwnCode = {
   cash: 1010,
   accrued: 1190,
-  /** All corrections pass through this account, so that a day's total needs only its statement. */
+  /**
+   * Transit account for all backdated corrections, so that a day's interest total can find them in
+   * a single statement.
+   */
   corrections: 1900,
   interestIncome: 4010,
   feeIncome: 4020,
@@ -44,12 +63,16 @@ export const OwnCode = {
   diaryContra: 9902,
 } as const;
 
-/** An institution gets these with its first write-off, or its first loan with a number. */
+/**
+ * Codes of the general-ledger accounts that are created with an institution's first write-off or
+ * first numbered loan.
+ */
 export const LaterOwnCode = { recoveries: 4030, arrearsContra: 9090 } as const;
 
 /**
- * The file of an institution names the codes of these accounts. Their ids end with these numbers in
- * place of a code, and so within a range that archiving keeps. The first two are a customer's.
+ * Id suffixes (lowest 16 bits) of the accounts whose codes the institution configures itself. The
+ * fixed suffix stands in for the code, and keeps the ids in a range that is never archived.
+ * `deposit` and `interest` are a customer's accounts.
  */
 export const IdEnd = {
   deposit: 9100,
@@ -57,132 +80,218 @@ export const IdEnd = {
   accrued: 9110,
   expense: 9111,
   tax: 9112,
-  /** The end of a year takes a code's result from this account to the next. */
+  /**
+   * Year-end closing moves an income or expense code's result from this account to `retained`
+   * (retained earnings).
+   */
   result: 9113,
   retained: 9114,
-  /** Imported loans are booked against this account. */
+  /** The contra account against which imported loans are booked. */
   migration: 9115,
 } as const;
 
-/** The claims of names are booked between these spread accounts, in any ledger that has a name. */
+/**
+ * Codes of the 2 accounts between which account names (IBANs or account numbers) are registered, as
+ * transfers of 0. Any ledger with such names has them.
+ */
 export const NameCode = { names: 9903, namesContra: 9904 } as const;
 
-/** The units' clearing accounts have this code. They hold what is between units, and no query lists them. */
+/**
+ * Account code of the units' clearing accounts, which hold the amounts moved between units. Account
+ * queries don't list them.
+ */
 export const CLEARING = 0;
 
-/** These numbers stand in the books for ever, so none is ever used for something else. */
+/**
+ * The codes of the bank's transfers. They are stored permanently, so a number is never reused for
+ * something else.
+ */
 export const TransferCode = {
   limit: 1,
-  /** With a note, `userData128` is the order's id. */
+  /** Disburses a loan. If it carries a transfer note, `userData128` is the loan order's id. */
   draw: 2,
   fee: 3,
-  /** A repayment begins with this, whose `userData128` is the amount offered. */
+  /** First transfer of a repayment on a credit line. `userData128` is the amount offered. */
   repayment: 4,
-  /** Pays one debt. `userData128` is the repayment's id, or 0 after a refund. */
+  /**
+   * Pays one of a loan's debts. `userData128` is the repayment's id, or 0 if the payment follows an
+   * interest refund.
+   */
   payment: 5,
   /**
-   * `userData32` is the last day charged, `userData64` the parts of a minor unit that are carried,
-   * and `userData128` is `parts dropped << 32 | first day`. Days count from 1970-01-01.
+   * Charges accrued interest for a period. `userData32` is the last day charged, `userData64` the
+   * fraction of a minor unit carried forward, and `userData128` is `fraction dropped by rounding <<
+   * 32 | first day`. Days count from 1970-01-01.
    */
   charge: 6,
   refund: 7,
-  /** `userData32` is the product, `userData64` the parts carried, `userData128` `ledger << 32 | day`. */
+  /**
+   * Accrues one day's interest for a whole product. `userData32` is the product, `userData64` the
+   * fraction of a minor unit carried forward, and `userData128` is `ledger << 32 | day`.
+   */
   total: 8,
-  /** A correction begins with one of these: `userData128` is the amount, `userData32` its day. */
+  /**
+   * First transfer of a backdated draw on a credit line. `userData128` is the amount, and
+   * `userData32` the value day.
+   */
   backdatedDraw: 9,
+  /**
+   * First transfer of a backdated repayment on a credit line. `userData128` is the amount, and
+   * `userData32` the value day.
+   */
   backdatedRepayment: 10,
-  /** The transfer counts from the day in `userData32`. */
+  /** Adjusts a loan's balance retroactively, with the value day in `userData32`. */
   correction: 11,
   /**
-   * A correction charges the interest that it adds, with its own id in `userData128`. A second
-   * transfer, of 0 on the principal, has the amount there.
+   * Charges the extra interest that a backdated correction causes, with the correction's id in
+   * `userData128`. A second transfer with this code, of 0 on the principal account, has the amount
+   * in `userData128`.
    */
   backdatedCharge: 12,
-  /** An order has booked the loan's version with the number in `userData32`. */
+  /**
+   * A loan's version record, for optimistic concurrency: a transfer of 0 that each loan order
+   * books, with the version number in `userData32`.
+   */
   turn: 13,
-  /** A change of the limit begins with this transfer of 0, whose `userData128` is the new limit. */
+  /** Transfer of 0 that begins a change of a credit limit. `userData128` is the new limit. */
   newLimit: 14,
-  /** A reversal begins with this transfer of 0, whose `userData128` is the repayment's id. */
+  /**
+   * Transfer of 0 that begins the reversal of a credit line's repayment. `userData128` is the
+   * repayment's id.
+   */
   reversal: 15,
-  /** What a reversed repayment paid in goes back to cash. `userData128` is the reversal's id. */
+  /**
+   * Returns the money of a reversed repayment to where it came from. `userData128` is the
+   * reversal's id.
+   */
   returned: 16,
-  /** An order on an instalment loan begins with one of these transfers of 0 (instalments/orders.ts). */
+  /** Transfer of 0 that begins a repayment of an instalment loan (instalments/orders.ts). */
   instalmentRepayment: 17,
+  /** Transfer of 0 that begins the reversal of an instalment loan's repayment. */
   instalmentReversal: 18,
-  /** A repayment of an instalment loan is paid in. `userData128` is its id. */
+  /**
+   * Pays cash into the current account for a repayment of an instalment loan. `userData128` is the
+   * repayment's id.
+   */
   paidIn: 19,
-  /** The interest of an instalment loan differs by this from what the daily totals have accrued. */
+  /**
+   * Books the difference between an instalment loan's scheduled interest and what the daily
+   * interest totals have accrued for it.
+   */
   adjustment: 20,
-  /** A write-off begins with this transfer of 0. */
+  /** Transfer of 0 that begins a write-off. */
   writeOff: 21,
-  /** Takes one debt to the losses. */
+  /** Moves one of a loan's debts (principal, interest or fees) to the losses in a write-off. */
   loss: 22,
-  /** Pays a claim that was written off. `userData128` is the repayment's id. */
+  /** A payment on a written-off debt. `userData128` is the repayment's id. */
   recovery: 23,
-  /** Changes what is overdue, or the claim. */
+  /** Updates one of a loan's memo accounts, such as the overdue amount or the written-off claim. */
   memo: 24,
-  /** A deposit's interest after tax. It counts from the day in `userData32`. A posting begins with a `charge`. */
+  /**
+   * Credits a deposit's interest after tax, with the value day in `userData32`. It follows the
+   * `charge` transfer that begins the interest posting.
+   */
   interest: 25,
   tax: 26,
-  /** The opening of a deposit begins with this transfer of 0, whose `userData128` is the amount paid in, or an import's principal. */
+  /**
+   * Transfer of 0 that begins the opening of a deposit. `userData128` is the amount paid in, or an
+   * imported deposit's principal.
+   */
   depositOpened: 27,
   deposited: 28,
-  /** This hold closes the account of a term deposit while it runs. */
+  /**
+   * A pending transfer that keeps a term deposit's account closed during its term, so that no money
+   * moves.
+   */
   lock: 29,
   penalty: 30,
   paidOut: 31,
-  /** This hold of 0 closes a deposit for good. `userData128` is the penalty. */
+  /**
+   * A pending transfer of 0 that closes a deposit for good. `userData128` is the early-withdrawal
+   * penalty.
+   */
   depositClosed: 32,
-  /** New terms, a backdated rate, an import and a cancellation begin with these transfers of 0 (instalments/steps.ts). */
+  /**
+   * Transfer of 0 that begins a change of an instalment loan's terms. `repriced` begins a
+   * backdated rate, `imported` an import and `cancelled` a cancellation (instalments/steps.ts).
+   */
   change: 33,
   repriced: 34,
   imported: 35,
   cancelled: 36,
-  /** A waiver begins with this transfer of 0. `userData128` is the amount, or 0 for all, and `userData32` the debt. */
+  /**
+   * Transfer of 0 that begins a waiver. `userData128` is the amount, or 0 for all, and `userData32`
+   * the kind of debt.
+   */
   waiver: 37,
   waived: 38,
-  /** Takes back the order in `userData128`, or with 0 the write-off. */
+  /**
+   * Begins the undoing of the loan order whose id is in `userData128`, or of the write-off if that
+   * is 0.
+   */
   undo: 39,
-  /** Overdue interest becomes principal. */
+  /** Capitalises overdue interest: adds it to the principal. */
   capitalised: 40,
-  /** Late fees and penalty interest. */
+  /** Charges late fees and penalty interest. */
   lateCharge: 41,
   suspended: 42,
-  /** From its day on, the totals accrue a loan at the rate in `userData64` less 1, or with 0 by its contract. */
+  /**
+   * Transfer of 0 that sets the rate at which the daily interest totals accrue a loan from this day
+   * on. `userData64` is the rate + 1, or 0 for the contract's rate.
+   */
   accrual: 43,
-  /** Brings a debt from another system. */
+  /** Books a debt of a loan that is imported from another system. */
   takenOver: 44,
-  /** Follows the mark of an import, with one of its figures. */
+  /**
+   * Stores one of an imported loan's opening amounts. These transfers follow the import's version
+   * record.
+   */
   importDetail: 45,
-  /** The refund of a fee begins with this transfer of 0. `userData128` is the amount, or 0 for all. */
+  /** Transfer of 0 that begins a fee refund. `userData128` is the amount, or 0 for all. */
   feeRefund: 46,
-  /** Gives a fee that was paid back to the current account. `userData128` is the refund's id. */
+  /** Returns a paid fee to the current account. `userData128` is the refund's id. */
   feeRefunded: 47,
   /**
-   * Follows the mark of a waiver or refund, with its amount for the fee whose key is in `userData32`, and
-   * that of a repayment, with its amount that counts from the due day there.
+   * Records how an amount is allocated, directly after a loan's version record. For a waiver or
+   * refund: the amount for the fee whose key is in `userData32`. For a repayment: the amount that
+   * counts from the due date in `userData32`.
    */
   feeShare: 48,
-  /** Takes what has paid late charges to an instalment, by way of the fee income. */
+  /**
+   * Reallocates money that had paid late charges to an instalment, through the fee income account.
+   */
   shifted: 49,
-  /** An order for an overdraft begins with this transfer of 0, whose `userData128` is the new limit. */
+  /** Transfer of 0 that begins a change of an overdraft. `userData128` is the new limit. */
   overdraftOrder: 50,
   overdraftLimit: 51,
-  /** Notes what an overdraft has used. overdrafts/use.ts has the layout. */
+  /**
+   * Records the amount by which an account was overdrawn at the end of a day. overdrafts/use.ts has
+   * the layout.
+   */
   overdraftUse: 52,
-  /** Takes an overdraft's interest from the current account. */
+  /** Collects overdraft interest from the current account. */
   overdraftInterest: 53,
-  /** Pays out a current account that is being closed. `userData128` is that account. */
+  /**
+   * Pays out the balance of a current account that is being closed. `userData128` is that account's
+   * id.
+   */
   accountPaidOut: 60,
   /**
-   * This hold of 0 closes a current account, with a timeout while the closing is prepared. `userData64` is
-   * the customer, and `userData128` the last interest.
+   * A pending transfer of 0 that closes a current account: with a timeout while the closing is
+   * prepared, then without. `userData64` is the customer, and `userData128` the final overdraft
+   * interest.
    */
   accountClosed: 61,
-  /** At a renewal these two take the interest from a deposit to the current account, as of the day in `userData32`. */
+  /**
+   * At a term deposit's renewal, this transfer and `interestPaidOut` move the interest from the
+   * deposit to the current account. `userData32` is the value day.
+   */
   interestTaken: 65,
   interestPaidOut: 66,
-  /** Brings a deposit and its accrued interest from another system, as of the day in `userData32`. */
+  /**
+   * Books a deposit and its accrued interest that are imported from another system. `userData32` is
+   * the value day.
+   */
   depositImported: 67,
   // The rest are control records. control-records/entries.ts has the layout of each.
   opening: 9001,
@@ -192,34 +301,58 @@ export const TransferCode = {
   cut: 9005,
   closingBalance: 9006,
   worked: 9007,
-  /** Claims a name for an account. names/claims.ts has the layout. */
+  /** Registers a name (IBAN or account number) for an account. names/claims.ts has the layout. */
   name: 9008,
-  /** Gives the code in `userData32` the class in `userData128`, and the name in its note. */
+  /**
+   * Control record for the chart of accounts: `userData32` is an account code, `userData128` its
+   * class, and the transfer note its name.
+   */
   chart: 9009,
-  /** Only a release that knows the version in `userData32` may use the institution. */
+  /**
+   * Control record with the version of the institution's stored data in `userData32`. A release
+   * that doesn't know that version refuses the institution.
+   */
   version: 9010,
-  /** Follows the terms of a deposit product. interest/deposit-rules.ts has the layout. */
+  /**
+   * Control record with a deposit product's rules, after its terms record.
+   * interest/deposit-rules.ts has the layout.
+   */
   depositRules: 9011,
-  /** Closes a year into retained earnings. reports/year-end.ts has the layout. */
+  /** Closes a year's result into retained earnings. reports/year-end.ts has the layout. */
   yearEnd: 9012,
-  /** These two follow the terms of a product that has rules for arrears, or that were backdated. */
+  /** Control record with a loan product's late-payment rules, after its terms record. */
   lateRules: 9013,
+  /** Control record that marks the preceding product terms as backdated. */
   backdated: 9014,
-  /** A day's work has come this far. days/progress.ts has the layout. */
+  /**
+   * Control record with a checkpoint from which end-of-day processing can resume. days/progress.ts
+   * has the layout.
+   */
   progress: 9015,
-  /** A loan has refused a backdated rate, and has got it since. days/repricing.ts has the layout. */
+  /**
+   * Control record: a backdated rate could not be applied to a loan, and must be retried.
+   * days/repricing.ts has the layout.
+   */
   rateRefused: 9016,
+  /**
+   * Control record: a backdated rate that had failed (`rateRefused`) has now been applied to the
+   * loan.
+   */
   rateTaken: 9017,
-  /** The import of the file whose hash is in `userData128` counts from the day in `userData32`. */
+  /**
+   * Control record of a loan import: `userData128` is the hash that identifies the file, and
+   * `userData32` the day as of which it counts.
+   */
   importBegun: 9018,
 } as const;
 
 /**
- * Orders on a credit line with a number begin on the current account that all the borrower's loans
- * share. Their codes are higher by this, so that earlier releases don't count them for credit line 0,
- * and their `userData64` is the number.
+ * Offset added to the code of the first transfer of a repayment, correction or reversal on a
+ * numbered credit line, whose number is in `userData64`. That transfer is on the current account,
+ * which all the borrower's loans share, so earlier releases would otherwise count it for credit
+ * line 0.
  */
 export const NUMBERED_CODES = 100;
 
-/** A customer's loans, and deposits too, have numbers up to this. */
+/** The highest number of a customer's loan or deposit. */
 export const LOAN_NUMBER_MAX = 999;

@@ -1,4 +1,5 @@
-// Only this module knows the layout of the bank's ids. The bank, the server and the console share it.
+// The layout of the bank's account ids, which only this module knows. The bank, the server and the
+// console share it.
 
 import {
   BorrowerCode,
@@ -10,18 +11,26 @@ import {
   OwnCode,
 } from './codes.ts';
 
-/** Spread accounts have this party, and customers a lower one. */
+/**
+ * The party (high 64 bits of an id) of all spread (sharded) accounts. Customers have lower parties.
+ */
 export const SPREAD_PARTY = 2n ** 64n - 2n;
 
-/** This keeps the bank's ids apart from the small numbers that people give their own accounts. */
+/**
+ * Tag in bits 16 to 31 of the bank's usual account ids. It keeps them apart from the small ids that
+ * users choose.
+ */
 const MARK = 0xba4b;
 /**
- * A writer of another ledger can take the usual ids. The accounts then get spare ones with this mark,
- * which have 32 bits that it can't guess in place of the ledger.
+ * Tag in bits 16 to 31 of a fallback (spare) account id. A writer of another ledger can take the
+ * predictable usual ids, so a fallback id has 32 unguessable bits in place of the ledger number.
  */
 const SPARE_MARK = 0xba4c;
 
-/** The accounts of a customer's party have these ends. */
+/**
+ * Id suffixes (lowest 16 bits) of the accounts that belong to a customer, rather than to the
+ * institution.
+ */
 const CUSTOMER_ENDS: ReadonlySet<number> = new Set([
   ...Object.values(BorrowerCode),
   ...Object.values(LaterBorrowerCode),
@@ -31,8 +40,9 @@ const CUSTOMER_ENDS: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * The bank works out its state from the rows of the accounts with these ends, so no other program has
- * a reason to book on them. Current accounts, deposits, cash, income, expenses and tax are open to all.
+ * Id suffixes (lowest 16 bits) of the accounts from whose history the bank computes its state, so
+ * no other program should book on them. Current accounts, deposits, cash, income, expenses and tax
+ * are open to all.
  */
 const RESERVED_ENDS: ReadonlySet<number> = new Set([
   ...Object.values(BorrowerCode).filter((code) => code !== BorrowerCode.current),
@@ -55,7 +65,10 @@ const LATER_ENDS: ReadonlySet<number> = new Set(
   Object.values({ ...LaterBorrowerCode, ...LaterOwnCode }),
 );
 
-/** An account's id is `party << 64 | ledger << 32 | MARK << 16 | code`. */
+/**
+ * Returns the low 64 bits of a usual account id, whose layout is `party << 64 | ledger << 32 | TAG
+ * << 16 | code`.
+ */
 function lowHalf(ledger: number, code: number): bigint {
   return (BigInt(ledger) << 32n) | BigInt(lowestWord(MARK, code));
 }
@@ -68,23 +81,36 @@ export function borrowerAccountId(ledger: number, party: bigint, code: number): 
   return (party << 64n) | lowHalf(ledger, code);
 }
 
-/** The key is a hash of the institution's secret and the party, or random for its own accounts. */
+/**
+ * Returns the fallback (spare) form of an account id, with `key` in place of the ledger number so
+ * that writers of other ledgers can't guess it. The key is random, or a hash that includes the
+ * institution's secret.
+ */
 export function spareAccountId(usualId: bigint, key: number): bigint {
   const lowest = (BigInt(key) << 32n) | BigInt(lowestWord(SPARE_MARK, endOf(usualId)));
   return ((usualId >> 64n) << 64n) | lowest;
 }
 
-/** The accounts of a loan with a number have spare ids, whose key is higher by the number. */
+/**
+ * Returns the account id for a numbered loan or deposit: the fallback (spare) id with `number`
+ * added to its key in bits 32 to 63.
+ */
 export function numberedId(spareId: bigint, number: number): bigint {
   return ((spareId >> 64n) << 64n) | BigInt.asUintN(64, spareId + (BigInt(number) << 32n));
 }
 
-/** True if an account of this ledger with this id is the bank's account with this code. */
+/**
+ * Whether the id has the form of the bank's account with this code in this ledger, as a usual or a
+ * fallback (spare) id.
+ */
 export function hasBankId(id: bigint, ledger: number, code: number): boolean {
   return BigInt.asUintN(64, id) === lowHalf(ledger, code) || hasIdEnd(id, code);
 }
 
-/** True if the id has one of the endings of `IdEnd`. All these ids are spare ones. */
+/**
+ * Whether the id is a fallback (spare) id whose lowest 16 bits are `end`. All accounts with a
+ * suffix from `IdEnd` have such ids.
+ */
 export function hasIdEnd(id: bigint, end: number): boolean {
   return lowestWordOf(id) === lowestWord(SPARE_MARK, end);
 }
@@ -93,19 +119,28 @@ export function hasOwnId(id: bigint, ledger: number, code: number): boolean {
   return id >> 64n === SPREAD_PARTY && hasBankId(id, ledger, code);
 }
 
-/** A borrower's accounts differ only in the code at the end of their ids, and so do the institution's. */
+/**
+ * Replaces the code in an id's lowest 16 bits. The accounts of one loan differ only there, as do
+ * the institution's general-ledger accounts.
+ */
 export function siblingId(id: bigint, code: number): bigint {
   return ((id >> 16n) << 16n) | BigInt(code);
 }
 
-/** Gives the code at the end of an id that the institution of this ledger has made, and else null. */
+/**
+ * Returns the code in the lowest 16 bits of an account id that has the bank's form for this ledger,
+ * or else null.
+ */
 export function bankCodeOf(id: bigint, ledger: number): number | null {
   const end = endOf(id);
   if (!hasIdEnd(id, end)) return hasBankId(id, ledger, end) ? end : null;
   return id >> 64n === SPREAD_PARTY || CUSTOMER_ENDS.has(end) ? end : null;
 }
 
-/** Gives the customer for whom the institution of this ledger makes this id, and else null. */
+/**
+ * Returns the customer's party number if the id has the form of one of the bank's customer accounts
+ * in this ledger, or else null.
+ */
 export function customerOfId(id: bigint, ledger: number): bigint | null {
   const party = id >> 64n;
   return hasBankId(id, ledger, endOf(id)) && party > 0n && party < SPREAD_PARTY ? party : null;
@@ -119,32 +154,47 @@ export function isReservedId(id: bigint): boolean {
   return isReservedWord(lowestWordOf(id));
 }
 
-/** Tells the same by an id's lowest 32 bits. */
+/**
+ * Whether an id with these lowest 32 bits is an internal account of the bank, on which no other
+ * program should book.
+ */
 export function isReservedWord(word: number): boolean {
   return isMarked(word) && RESERVED_ENDS.has(word & 0xffff);
 }
 
-/** Tells by an id's lowest 32 bits whether a running loan gets this account when it first needs it. */
+/**
+ * Whether an id with these lowest 32 bits is one of the accounts that the bank creates on demand
+ * for a running loan.
+ */
 export function isLaterWord(word: number): boolean {
   return isMarked(word) && LATER_ENDS.has(word & 0xffff);
 }
 
-/** The ids that the bank derives for transfers begin with the milliseconds of a midnight (bank/basics/derived-id.ts). */
+/**
+ * Whether a transfer id has the form of the bank's deterministic ids, whose top 48 bits are a UTC
+ * midnight in Unix milliseconds (bank/basics/derived-id.ts).
+ */
 export function hasDerivedForm(id: bigint): boolean {
   return id >> 80n > 0n && (id >> 80n) % 86_400_000n === 0n;
 }
 
-/** Gives the last 16 bits of an id, which are the code in most of the bank's ids. */
+/** Returns the lowest 16 bits of an id, which are the account code in most of the bank's ids. */
 export function endOf(id: bigint): number {
   return Number(BigInt.asUintN(16, id));
 }
 
-/** Tells by an id's lowest 32 bits whether it may be the bank's. The server asks this of every transfer. */
+/**
+ * Whether an id with these lowest 32 bits carries one of the bank's tags, and so may be the bank's.
+ * A cheap filter that the server runs on every transfer.
+ */
 export function isMarked(word: number): boolean {
   return word >>> 16 === MARK || word >>> 16 === SPARE_MARK;
 }
 
-/** Gives the lowest 32 bits that the usual id and the spare id with this end have. */
+/**
+ * Returns the lowest 32 bits of the usual and of the fallback (spare) account id whose lowest 16
+ * bits are `end`.
+ */
 export function lowestWordsOf(end: number): [usual: number, spare: number] {
   return [lowestWord(MARK, end), lowestWord(SPARE_MARK, end)];
 }

@@ -1,5 +1,6 @@
-// Any program may use the bank's transfer codes and user data, so these alone never tell whose a
-// transfer is. Erasure, statements, the access log and the guard of reserved ledgers all ask here.
+// Recognizes the bank's transfers. Any program may use the bank's transfer codes and user data, so
+// these alone are never enough. Used by note erasure, statements, the access log and the guard of
+// reserved ledgers.
 
 import { TransferFlag } from '../evenkeel/v1/ledger_pb.ts';
 import {
@@ -25,7 +26,10 @@ export interface TransferFields {
   readonly userData32: number;
 }
 
-/** The ends of a transfer's debit and credit accounts, and what else the bank's transfer always has. Null is any account. */
+/**
+ * The pattern of one of the bank's transfers: the id suffixes of its debit and credit accounts
+ * (null for any account), and a test of its other fields.
+ */
 type Form = readonly [
   debit: number,
   credit: number | null,
@@ -38,7 +42,10 @@ const { cash, interestIncome, feeIncome } = OwnCode;
 const { recoveries } = LaterOwnCode;
 const { deposit } = IdEnd;
 
-/** These orders on a credit line begin with a transfer from cash to the current account. */
+/**
+ * Codes of the transfer from cash to the current account with which a credit line's repayment,
+ * backdated correction or reversal begins.
+ */
 const HEAD_CODES: readonly number[] = [
   TransferCode.repayment,
   TransferCode.backdatedDraw,
@@ -46,7 +53,10 @@ const HEAD_CODES: readonly number[] = [
   TransferCode.reversal,
 ];
 
-/** The bank books only these transfers between two accounts that are open to other programs. */
+/**
+ * By transfer code, the patterns of the only transfers that the bank books between 2 accounts that
+ * other programs may use too.
+ */
 const OPEN_FORMS = new Map<number, readonly Form[]>([
   ...HEAD_CODES.flatMap((code) => [code, code + NUMBERED_CODES]).map((code): [number, Form[]] => [
     code,
@@ -80,7 +90,7 @@ const OPEN_FORMS = new Map<number, readonly Form[]>([
   ],
 ]);
 
-/** Transfers with these codes may have the id of their order in `userData128`. */
+/** Codes of the transfers that may refer to their loan order by its id in `userData128`. */
 const MEMBER_CODES: readonly number[] = [
   TransferCode.draw,
   TransferCode.payment,
@@ -93,8 +103,9 @@ const MEMBER_CODES: readonly number[] = [
 ];
 
 /**
- * True if a transfer is on a reserved account, or has in all its fields one of the few forms that the
- * bank books between other accounts. In a reserved ledger only the bank can book either.
+ * Whether a transfer looks like the bank's: it touches one of the bank's internal accounts, or
+ * matches in all fields one of the few patterns that the bank books between other accounts. In a
+ * reserved ledger only the bank can book such a transfer.
  */
 export function isBanksTransfer(transfer: TransferFields): boolean {
   const { debitAccountId, creditAccountId, ledger, code, userData64 } = transfer;
@@ -108,31 +119,37 @@ export function isBanksTransfer(transfer: TransferFields): boolean {
   );
 }
 
-/** False if no transfer between two open accounts is the bank's with this code. */
+/**
+ * Whether the bank ever books this transfer code between 2 accounts that other programs may use
+ * too.
+ */
 export function hasOpenForm(code: number): boolean {
   return OPEN_FORMS.has(code);
 }
 
 /**
- * Gives the id of the order that a transfer names, or null. Each transfer with a copy of an order's note
- * names it, except for the first, which has that id itself.
+ * Returns the id of the loan order to which a transfer refers, or null. Every transfer that carries
+ * a copy of an order's note has this reference, except the first, whose own id is the order's.
  */
 export function orderIdOf(transfer: TransferFields): bigint | null {
   const { debitAccountId, creditAccountId, ledger, code, userData128 } = transfer;
   if (userData128 === 0n || !MEMBER_CODES.includes(code) || !isBanksTransfer(transfer)) return null;
-  // Another program may pay into a credit line from an account of its own.
+  // Another program may pay into a credit line from one of its own accounts.
   const isWithinBank = [debitAccountId, creditAccountId].every(
     (id) => bankCodeOf(id, ledger) !== null,
   );
   return isWithinBank ? userData128 : null;
 }
 
-/** True if a transfer can be the first of an order. */
+/** Whether a transfer can be the first of a loan order, whose id is the order's id. */
 export function mayBeginOrder(transfer: TransferFields): boolean {
   return isBanksTransfer(transfer) && orderIdOf(transfer) === null;
 }
 
-/** The loan's version follows the head, which pays in all that is offered or nothing. */
+/**
+ * Whether a transfer has the fields of a credit-line order's first transfer: linked to the version
+ * record after it, and with an amount of 0 or all that is offered (`userData128`).
+ */
 function isHead(transfer: TransferFields): boolean {
   const { amount, code, userData128, userData64 } = transfer;
   return (
@@ -147,7 +164,10 @@ function isMember(transfer: TransferFields): boolean {
   return (flagsOf(transfer) & ~(LINKED | OVERDRAWING)) === 0 && transfer.userData128 !== 0n;
 }
 
-/** `userData64` is the deposit's number. */
+/**
+ * Whether a transfer has the fields of the bank's transfers on a deposit: exactly one of the
+ * `flags` values, the deposit's number in `userData64`, and no other user data.
+ */
 function isOfDeposit(transfer: TransferFields, ...flags: readonly number[]): boolean {
   const { debitAccountId, creditAccountId, userData128, userData64, userData32 } = transfer;
   const isOwnMoney =

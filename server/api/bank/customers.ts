@@ -37,7 +37,9 @@ import {
 
 const DEPOSITS_AT_ONCE = 8;
 
-/** The calls about a customer's current account, deposits and statements. */
+/**
+ * Handlers of the Bank service's RPCs for a customer's current account, deposits and statements.
+ */
 export const CUSTOMER_CALLS = {
   async openAccount({ customer, name, reopen }, context) {
     const asked = { party: partyIn('customer', customer), name: name || undefined, reopen };

@@ -36,10 +36,10 @@ import { parseJson } from '../../core/json-text.ts';
 import { type Answerers, pageRowsIn, statusOfWrite } from './fields.ts';
 
 const DAYS_AT_ONCE = 8;
-/** All institutions that are worked in this server share the pace. */
+/** The rate limiters of end-of-day processing, shared by all institutions on this server. */
 const PACE = new WorkPace();
 
-/** The calls about institutions, their business days and their reports. */
+/** Handlers of the Bank service's RPCs for institutions, business days and reports. */
 export const DAY_CALLS = {
   async listInstitutions({ limit, pageToken }, { institutions, ledgers: allowed }) {
     const count = pageRowsIn(limit);
@@ -121,7 +121,7 @@ export const DAY_CALLS = {
 
   async getInstitution(_, context) {
     const institution = await context.institution();
-    // A ledger can get its currency code after the institution was first read.
+    // A ledger can be given its currency code after the institution was cached.
     const [ledgers, { terms }, chart] = await Promise.all([
       institution.client.ledgers(),
       institution.present({ isFresh: true }),
@@ -278,7 +278,10 @@ function depositMessage({ codes, tiers, tax, surcharges, penalty, ...rules }: De
   };
 }
 
-/** The bank's messages name the options of its commands, and these calls have fields for them. */
+/**
+ * Rethrows a `BankError` with the command-line options in its message replaced by the names of the
+ * request's fields.
+ */
 function reworded(error: unknown): never {
   if (!(error instanceof BankError)) throw error;
   const message = error.message
@@ -303,7 +306,10 @@ export function dayIn(field: string, text: string): Day | undefined {
   return text === '' ? undefined : parseDay(field, text);
 }
 
-/** A token is the number of the ledger, day or loan with which the page begins. */
+/**
+ * Parses a page token: the number of the ledger, day or loan with which the page begins. Returns
+ * undefined for an empty token.
+ */
 export function tokenIn(token: string): number | undefined {
   if (token === '') return undefined;
   if (/^\d{1,10}$/.test(token)) return Number(token);
@@ -311,7 +317,7 @@ export function tokenIn(token: string): number | undefined {
 }
 
 async function progressOf(institution: Institution): Promise<{ unworked: Day; open: Day }> {
-  // The work never passes the open day, which is therefore read last.
+  // End-of-day processing never passes the open day, so read the open day last.
   return { unworked: await firstUnworkedDay(institution), open: await institution.today() };
 }
 

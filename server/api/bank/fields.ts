@@ -7,14 +7,14 @@ import { type Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import type { Institutions } from './institutions.ts';
 
-/** What the answer to a call needs beside its request. */
+/** What a handler of the Bank service needs besides its request. */
 export interface Context {
   readonly institutions: Institutions;
-  /** As in `BankJob`. */
+  /** The ledgers that the call is limited to, or all if the list contains `ALL_LEDGERS`. */
   readonly ledgers: readonly number[];
-  /** Gives the institution that the request names. */
+  /** Returns the institution of the request's ledger. */
   institution(): Promise<Institution>;
-  /** Gives the request's note, if it has one. Throws if that is not valid. */
+  /** Returns the request's transfer note, if it has one. Throws if the note is invalid. */
   note(): Note | undefined;
 }
 
@@ -25,7 +25,7 @@ export type Answerer<Request, Response = object> = (
 
 type Methods = typeof Bank.method;
 
-/** A response without a status has `OK`. */
+/** A handler for each RPC of the Bank service. A response that sets no status gets `OK`. */
 export type Answerers = {
   readonly [Name in keyof Methods]: Answerer<
     MessageShape<Methods[Name]['input']>,
@@ -36,7 +36,10 @@ export type Answerers = {
 const PAGE_ROWS_MAX = 100;
 const U128_MAX = 2n ** 128n - 1n;
 
-/** Reads an id or an amount. The bank checks its range further. */
+/**
+ * Parses an id or an amount from decimal digits, up to 2^128 - 1. The bank library checks narrower
+ * ranges.
+ */
 export function numberIn(field: string, text: string): bigint {
   if (text === '') throw invalid(`${field}: missing; give it as a string of digits`);
   if (!/^\d+$/.test(text)) {
@@ -68,7 +71,10 @@ export function statusOfWrite({ isNew }: { readonly isNew: boolean }): BankStatu
   return isNew ? BankStatus.CREATED : BankStatus.EXISTS;
 }
 
-/** Reads the note from the bytes, because the generated code would lose the key `__proto__`. */
+/**
+ * Decodes a request's transfer note from the raw bytes, because the generated code would lose the
+ * metadata key `__proto__`.
+ */
 export function noteIn(schema: DescMessage, request: Uint8Array): Note | undefined {
   const parts: Uint8Array[] = [];
   for (const reader = new BinaryReader(request); reader.pos < reader.len; ) {

@@ -27,7 +27,9 @@ import {
   statusOfWrite,
 } from './fields.ts';
 
-/** The calls that bring running loans and deposits from another system. */
+/**
+ * Handlers of the Bank service's RPCs that import running loans and deposits from another system.
+ */
 export const IMPORT_CALLS = {
   async importLoan(request, context) {
     return (await importAll([request], context, () => ''))[0]!;
@@ -67,7 +69,10 @@ export const IMPORT_CALLS = {
   },
 } satisfies Partial<Answerers>;
 
-/** Checks all loans, and only then books any. A refusal names its field after the loan's `placeOf`. */
+/**
+ * Validates all loans of an import, and only then books any. `prefixOf` returns the prefix for a
+ * loan's field names in errors, such as `loans[2].`.
+ */
 async function importAll(
   requests: readonly ImportLoanRequest[],
   context: Context,

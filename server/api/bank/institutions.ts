@@ -4,13 +4,16 @@ import { ClientError, type EvenkeelClient, type Ledger } from '../../../client/i
 import { EvenkeelError } from '../../core/error.ts';
 
 /**
- * Each kept institution counts 1, and each of its closed days 1 more. Beyond this, those that were
- * used least recently are dropped, and read again when they are needed.
+ * Capacity of the institution cache. Each institution counts 1, plus 1 for each closed day that it
+ * has in memory. The least recently used are evicted.
  */
 const DAYS_KEPT = 32_768;
 const LEDGERS_AT_ONCE = 32;
 
-/** Keeps institutions between calls, because each remembers what its diary has fixed for good. */
+/**
+ * An LRU cache of institutions across calls. Each holds its settings and closed days, which saves
+ * reading them again.
+ */
 export class Institutions {
   readonly client: EvenkeelClient;
   readonly #kept = new Map<number, { institution: Institution; days: number }>();
@@ -22,7 +25,9 @@ export class Institutions {
     this.client = client;
   }
 
-  /** Rejects with `institution_unknown`, which is not remembered. */
+  /**
+   * Returns the institution of a ledger. Rejects with `institution_unknown`, which is not cached.
+   */
   async get(number: number): Promise<Institution> {
     const kept = this.#kept.get(number);
     if (kept !== undefined) return this.#keep(kept.institution);
@@ -35,8 +40,8 @@ export class Institutions {
   }
 
   /**
-   * Describes the first `count` institutions among these ledgers. One whose control records can't
-   * be read is only named, so that it can't hide the others.
+   * Maps the first `count` institutions among these ledgers with `rowOf`. A ledger whose control
+   * records can't be read is listed in `unreadable`, so that it doesn't fail the whole listing.
    */
   async describe<Row>(
     ledgers: readonly Ledger[],
@@ -66,7 +71,10 @@ export class Institutions {
     return { rows: rows.filter((row) => row !== undefined).slice(0, count), unreadable };
   }
 
-  /** The days that a call reads are counted when its institution is next used. */
+  /**
+   * Caches an institution as the most recently used, and evicts others to fit. Closed days that a
+   * call reads later are counted at the institution's next use.
+   */
   #keep(institution: Institution): Institution {
     const { number } = institution.ledger;
     const days = 1 + institution.controlRecords.keptDays;

@@ -1,5 +1,6 @@
-// This folder runs in the worker thread, and answers the calls of the service Bank with bank/.
-// services/bank.ts is the other end: it judges callers, and makes their calls to the ledger.
+// Runs one call of the Bank service in the worker thread: decodes the request, calls its handler
+// and encodes the response. services/bank.ts is the other end, which authorizes callers and
+// executes the job's ledger calls.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { DescMessage } from '@bufbuild/protobuf';
@@ -24,11 +25,17 @@ import { SERVICING_CALLS } from './servicing.ts';
 
 interface RunningJob {
   readonly ask: Ask<LedgerCall, LedgerAnswer>;
-  /** The errors of this job's own calls, with their numbers. */
+  /**
+   * The errors of this job's ledger calls, each with the number under which the main (logic) thread
+   * keeps its full gRPC status.
+   */
   readonly failures: Map<unknown, number>;
 }
 
-/** An import of 512 loans with all their fields has half as many. */
+/**
+ * Maximum number of field values in a request. An import of 512 loans with all their fields has
+ * about half as many.
+ */
 const VALUES_MAX = 512 * 48;
 
 const CALLS: Answerers = {
@@ -41,7 +48,10 @@ const CALLS: Answerers = {
   ...NAME_CALLS,
 };
 
-/** All jobs share the institutions, and so their client. Each of its calls is made for one job. */
+/**
+ * The job on whose behalf the current code runs. All jobs share the cached institutions and their
+ * client, so this attributes each ledger call to the right caller.
+ */
 const running = new AsyncLocalStorage<RunningJob>();
 const institutions = new Institutions(new RelayedClient(relay));
 
@@ -69,14 +79,14 @@ function requestOf(schema: DescMessage, bytes: Uint8Array): object {
     const isFile = schema === Bank.method.openInstitution.input;
     return decodeRequest(schema, bytes, isFile ? bytes.length : undefined, VALUES_MAX);
   } catch (error) {
-    // The reader numbers every message inside a request, as if it were one of a list.
+    // The decoder indexes every nested message, as if it were in a list.
     throw invalid((error as Error).message.replace(/^note\[0\]/, 'note'));
   }
 }
 
 async function relay(method: string, request: Uint8Array): Promise<Buffer> {
   const { ask, failures } = running.getStore()!;
-  // A view would be cloned with all of the buffer that it lies in.
+  // Copy it, because a view would be cloned together with its whole underlying buffer.
   const answer = await ask({ method, request: new Uint8Array(request) });
   if (answer instanceof Uint8Array) return Buffer.from(answer.buffer);
   const error = finalError(answer, 'this server') ?? new ClientError('unavailable', answer.details);
@@ -84,12 +94,15 @@ async function relay(method: string, request: Uint8Array): Promise<Buffer> {
   throw error;
 }
 
-/** Gives the answer to a call that the bank has refused. Throws whatever is an error of the call. */
+/**
+ * Converts a business refusal (`BankError`) to a response's status and message. Throws for any
+ * error that must fail the RPC itself.
+ */
 function refusalOf(error: unknown): { status: BankStatus; message: string } {
   if (error instanceof BusyError) throw new EvenkeelError('unavailable', error.message);
   if (error instanceof ClientError) {
     if (error.code === 'invalid_argument') throw invalid(error.message);
-    // Jobs may share the read of a closed day, and this one failed for another caller.
+    // Jobs may share the read of a closed day, and this read failed for another caller.
     throw new EvenkeelError('unavailable', 'a read that this call waited for failed; ask again');
   }
   if (!(error instanceof BankError)) throw error;

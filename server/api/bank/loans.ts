@@ -20,7 +20,10 @@ import { invalid } from '../../core/codec/reader.ts';
 import { type Answerers, type Context, numberIn, partyIn, statusOfWrite } from './fields.ts';
 import { scheduleIn, withFieldNames } from './schedules.ts';
 
-/** Each of these checks all fields before its first call to the ledger. */
+/**
+ * Handlers of the Bank service's RPCs that open loans and book on them. Each parses all fields
+ * before its first call to the ledger.
+ */
 export const LOAN_CALLS = {
   async openLoan(request, context) {
     if (request.product === 0) throw invalid('product: missing; GetInstitution lists the products');

@@ -1,27 +1,39 @@
-/** The logic thread has checked that the caller may make this call of the service Bank. */
+/** A call of the Bank service, passed to the worker thread after the caller was authorized. */
 export interface BankJob {
-  /** The name of the rpc, such as `Repay`. */
+  /** The name of the RPC, such as `Repay`. */
   readonly method: string;
   readonly request: Uint8Array;
-  /** The call concerns only these ledgers, or all if one of them is ALL_LEDGERS. */
+  /** The ledgers that the call is limited to, or all if the list contains `ALL_LEDGERS`. */
   readonly ledgers: readonly number[];
 }
 
-/** The result is the encoded response, or the number of the failure that has ended the job. */
+/**
+ * The result of a Bank job: the encoded response, or the `number` of the `LedgerFailure` that ended
+ * it.
+ */
 export type BankResult = Uint8Array | number;
 
-/** The job makes this call, such as `Ledger/LookupAccounts`, for its caller. */
+/**
+ * An RPC, such as `Ledger/LookupAccounts`, that a Bank job asks the server to run on behalf of its
+ * caller.
+ */
 export interface LedgerCall {
   readonly method: string;
   readonly request: Uint8Array;
 }
 
-/** The logic thread keeps the whole status under `number`, with its trailers. */
+/**
+ * A failed ledger call, as reported to the worker thread. The main (logic) thread keeps the full
+ * gRPC status, with its trailers, under `number`.
+ */
 export interface LedgerFailure {
   readonly number: number;
   readonly code: number;
   readonly details: string;
-  /** The bank reads around a horizon. */
+  /**
+   * The archive horizon's timestamp, if the call failed on archived data. The bank uses it to retry
+   * with another query.
+   */
   readonly horizon?: bigint;
 }
 

@@ -6,7 +6,10 @@ import { type Answerers, numberIn, statusOfWrite } from './fields.ts';
 const NAMES_MAX = 100;
 const ACCOUNTS_AT_ONCE = 16;
 
-/** Names belong to a ledger, which need not be an institution's. */
+/**
+ * Handlers of the Bank service's RPCs for account names (IBANs and account numbers). These work in
+ * any ledger, not only an institution's.
+ */
 export const NAME_CALLS = {
   async claimName(request, { institutions: { client }, ledgers: [ledger] }) {
     const accountId = numberIn('account_id', request.accountId);

@@ -33,7 +33,10 @@ export function scheduleIn(terms: ScheduleTerms | undefined): NewSchedule & { pr
   };
 }
 
-/** Makes a handler of errors that gives them the names of a request's fields. `part` is a message within it. */
+/**
+ * Returns an error handler that rethrows a `BankError` with its field renamed as in the request.
+ * Fields of the nested message `part` get the prefix `name`.
+ */
 export function withNamesOf(name: string, part?: DescMessage): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof BankError)) throw error;

@@ -26,7 +26,10 @@ import { scheduleMessage, withNamesOf } from './schedules.ts';
 const ofTerms = withNamesOf('terms', NewLoanTermsSchema);
 const ofRequest = withNamesOf('');
 
-/** The calls by which a lender changes a loan. */
+/**
+ * Handlers of the Bank service's RPCs for loan servicing: new terms, waivers, fee refunds,
+ * cancellation and undo.
+ */
 export const SERVICING_CALLS = {
   async changeLoan(request, context) {
     const terms = { ...termsIn(request.terms), id: numberIn('id', request.id), ...noteOf(context) };
