@@ -294,7 +294,7 @@ it('counts the transfers of an old loan, and says that some are archived', async
   expect(footprint.transfers).toBeGreaterThan(principal.length);
 });
 
-it('tells an order that was booked before the horizon from one that was not', async () => {
+it('distinguishes an order that was booked before the horizon from one that was not', async () => {
   await expect(bookRepayment(old.line, old.repayment)).rejects.toMatchObject({ code: 'archived' });
   const never = bookRepayment(old.line, { ...old.repayment, id: unused });
   await expect(never).rejects.toMatchObject({ code: 'id_too_old' });

@@ -93,7 +93,7 @@ describe.each([10, -10])("with the caller's clock off by %i days", (days) => {
     }));
 });
 
-it('closes no date that the units have not reached, where the servers tell no time', async () => {
+it('closes no date that the units have not reached, if the servers report no time', async () => {
   const { institution: opened, today } = await bankAtNoon();
   const client = new EvenkeelClient({ addresses });
   onTestFinished(() => client.close());
@@ -108,7 +108,7 @@ it('closes no date that the units have not reached, where the servers tell no ti
   });
 });
 
-it('asks for the time once for all who need it, and again after a minute', async () => {
+it('fetches the time once for all callers, and again after a minute', async () => {
   const { institution, client } = await bankAtNoon();
   const asked = vi.spyOn(client, 'topology');
   const steadyNow = performance.now.bind(performance);
@@ -122,7 +122,7 @@ it('asks for the time once for all who need it, and again after a minute', async
   }
 });
 
-it("is told the other servers' time by one whose clock is off, but none before the bookings", async () => {
+it("gets the other servers' time from a server whose clock is off, but never a time before the bookings", async () => {
   const { client, lend, today } = await bankAtNoon();
   for (const unit of [1, 2]) await lend(1_00n, unit);
   const error = vi.spyOn(PeerViews.prototype, 'clockErrorMs');

@@ -123,7 +123,7 @@ describe('closing an account', () => {
     await bank.liveThrough(3);
   });
 
-  it("ends a limit of the recipe's", async () => {
+  it('removes an overdraft limit that the recipe has booked', async () => {
     const bank = await withCustomer();
     const { accountId: account, ledger } = bank;
     const limit = limitAccountId(account);
@@ -205,7 +205,7 @@ describe('closing an account', () => {
     expect(await bank.pay(bank.accountId, bank.cash, 100_00n)).toBe('created');
   });
 
-  it('lets no order bring a debt or a limit back, and answers a repeat', async () => {
+  it('lets no order bring a debt or a limit back, and still answers a retry', async () => {
     const bank = await withCustomer();
     const { institution, party } = bank;
     const { loan: line } = await openLoan(institution, { ...LINE, party });
@@ -286,7 +286,7 @@ describe('a closing that meets', () => {
     expect(await bank.pay(bank.accountId, bank.cash, 100_00n)).toBe('created');
   });
 
-  it.each(['loan', 'deposit'] as const)('the opening of a %s wins or loses whole', async (what) => {
+  it.each(['loan', 'deposit'] as const)('the opening of a %s wins or loses atomically', async (what) => {
     const bank = await withCustomer();
     const create = client.createAccounts.bind(client);
     vi.spyOn(client, 'createAccounts').mockImplementationOnce(async (accounts) => {
@@ -310,7 +310,7 @@ describe('a closing that meets', () => {
     expect(all.filter(({ isNew }) => isNew)).toHaveLength(1);
   });
 
-  it('its end in the middle has booked nothing, and a repeat completes it', async () => {
+  it('a crash in the middle has booked nothing, and a retry completes it', async () => {
     const bank = await withCustomer();
     ahead(isPayout, () => Promise.reject(new Error('killed')));
     expect(await message(bank.shut())).toContain('killed');

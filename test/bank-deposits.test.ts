@@ -234,7 +234,7 @@ describe('a term deposit', () => {
     expect((await profitAndLoss(bank.institution)).result).toBe(8_00n);
   });
 
-  it('loses no interest to a block that stands on a posting day', async () => {
+  it('loses no interest to a block that is in force on a posting day', async () => {
     const term = { maturity: FIRST + 70 };
     const [free, bank] = [await saver(TAXED, term), await saver(TAXED, term)];
     const order = block({ ...bank.order(bank.own), sides: 'debits' });
@@ -270,7 +270,7 @@ describe('a term deposit', () => {
   });
 });
 
-it('leaves the first day to be corrected until a deposit is opened, which no scheduler then pays for years', async () => {
+it('lets the first day be corrected until a deposit is opened, and lets no scheduler then pay years of interest', async () => {
   const bank = await newBank([SAVINGS]);
   const correct = (firstDay: string) =>
     openInstitution(client, parseCharter({ ...bank.file, firstDay }));

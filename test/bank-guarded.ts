@@ -6,7 +6,7 @@ import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import type { Role } from '../server/core/access/grant.ts';
 import { issueClient } from '../server/system/tls/issue.ts';
 
-/** Starts a server with two units and rights in force, for the tests of one file. */
+/** Starts a server with 2 units and access control enabled, for the tests of one file. */
 export async function startGuarded(settings: { httpListen?: string } = {}) {
   const cluster = await GuardedCluster.start(1, settings);
   const clients: EvenkeelClient[] = [];

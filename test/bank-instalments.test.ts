@@ -312,7 +312,7 @@ it.each(['an instalment loan', 'a credit line'])('reverses recoveries on %s', as
   expect(await bank.wrong()).toEqual([]);
 });
 
-it('revises the schedules of books from release 0.3.0 only for an order that needs it', async () => {
+it('upgrades books from release 0.3.0 to loan rules version 2 only for an order that needs it', async () => {
   const bank = await bankWith();
   const { controlRecords } = bank.institution;
   const enter = controlRecords.enter.bind(controlRecords);
@@ -490,7 +490,7 @@ it('writes off a fee that has reached a credit line with its write-off', async (
   expect(await standingOf(loan)).toMatchObject({ owed: 0n, claim: 105_00n });
 });
 
-it('tells what will pay a credit line off on a later day', async () => {
+it("quotes a credit line's pay-off amount for a later day", async () => {
   const bank = await newBank([{ ...TERMS, rounding: 'nearest' }]);
   const loan = await bank.lend(1_234_56n);
   const payOff = await payOffOfLine(loan, FIRST + 9);

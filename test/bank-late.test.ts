@@ -402,7 +402,7 @@ describe('books of release 0.4.0', async () => {
     });
   });
 
-  it('are worked out again by their own rules for the days before the amendment', async () => {
+  it('are recalculated by their own rules for the days before version 3', async () => {
     const [old, twin] = [await pyramid(), await pyramid()];
     const loan = await upgraded(old.institution);
     await liveTo(loan.institution, 10);
@@ -423,7 +423,7 @@ describe('books of release 0.4.0', async () => {
     expect(await readSchedule(loan)).toMatchObject({ lateCharges: 15_50n, due: 0n });
   });
 
-  it('keep a holiday of the very day of the amendment as it was given', async () => {
+  it('keep a payment holiday granted on the day of the upgrade to version 3 as it was', async () => {
     const old = await lent({}, { method: 'equal-instalments', count: 6 }, released, oldClient);
     await released.repay(old.loan, { id: id(), amount: 1_100_00n, paysIn: true });
     await released.changeLoan(old.loan, { id: id(), holiday: 1 });
@@ -437,7 +437,7 @@ describe('books of release 0.4.0', async () => {
     ]);
   });
 
-  it('stay open to that release until a corrected rule matters', async () => {
+  it('stay usable by that release until a rule of version 3 matters', async () => {
     const old = await lent({}, {}, released, oldClient);
     const loan = await upgraded(old.institution);
     await old.send(1_012_00n);

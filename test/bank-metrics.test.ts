@@ -6,7 +6,7 @@ import { freePorts } from '../live/cluster/free-ports.ts';
 import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { newBank, TERMS } from './bank-setup.ts';
 
-it('tells a scraper without a role which days are behind, although no runner runs', async () => {
+it('reports to a scraper without a role which days are behind, although no runner runs', async () => {
   const metricsListen = `127.0.0.1:${(await freePorts(1))[0]}`;
   const own = await GuardedCluster.start(1, { metricsListen });
   const client = new EvenkeelClient({ addresses: own.addresses });

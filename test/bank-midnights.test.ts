@@ -43,7 +43,7 @@ async function bankBeforeSummerTime(backdatedDays = 0) {
   year += 1;
   const march31 = parseDay('day', `${year}-03-31`);
   const friday = march31 - ((march31 + 4) % 7) - 2;
-  /** Goes to an hour of the day that is so many after Friday. */
+  /** Sets the clock to `hour` on the day `days` after Friday. */
   const goTo = (days: number, hour: number) => {
     aheadMs = endOfDate(ZONE, friday + days - 1) + hour * HOUR_MS - realNow();
   };
@@ -66,7 +66,7 @@ async function keptOn(institution: Institution, day: number): Promise<bigint[]> 
   return [0, 1110].map((code) => balances.find((one) => one.code === code)!.balance);
 }
 
-it('cuts each missed date at its own midnight, and tells an order its day', async () => {
+it("cuts each missed date at its own midnight, and reports an order's day", async () => {
   const { institution, friday, goTo, lend, totals } = await bankBeforeSummerTime();
   const early = await lend(1_000_00n, 1, 20);
   goTo(2, 22.5);
@@ -258,7 +258,7 @@ it("opens a loan of today's new product while earlier dates are not closed", asy
   expect([(await standingOf(loan)).uncharged, await wrong()]).toEqual([2_00n, []]);
 });
 
-it('dates a note by the clock, and knows its retry after midnight', async () => {
+it('dates a note by the clock, and recognizes its retry after midnight', async () => {
   const { friday, goTo, lend } = await bankBeforeSummerTime();
   const loan = await lend(1_000_00n);
   const [before, after] = [id(), id()].map((one) => ({ id: one, amount: 1n, note: { text: 'a' } }));

@@ -37,7 +37,7 @@ function closing(loan: Loan) {
 
 describe('an order that is sent again', () => {
   it.each(['repay', 'correct'] as const)(
-    'is known by %s, though it has left no debt',
+    'is recognized by %s, though it has left no debt',
     async (by) => {
       const loan = await (await newBank()).lend(1_000_00n);
       const send = (order: { id: bigint; amount: bigint }) =>
@@ -52,7 +52,7 @@ describe('an order that is sent again', () => {
     },
   );
 
-  it('is known though a borrower in another unit has used its id', async () => {
+  it('is recognized though a borrower in another unit has used its id', async () => {
     const { lend } = await newBank();
     const loans = [await lend(1_000_00n, 1), await lend(1_000_00n, 2)];
     const order = { id: id(), amount: 1_000_00n };
@@ -227,7 +227,7 @@ describe('transfers of other programs', () => {
   });
 });
 
-it('an order books its version under the next id where one was burnt', async () => {
+it('an order books its version record under the next id if one has failed', async () => {
   const { institution, lend } = await newBank();
   const loan = await lend(1_000_00n);
   const [cash, undrawn] = [institution.own('cash'), loan.account('undrawn')];
@@ -303,7 +303,7 @@ it('a limit that would fill the account for credit granted is refused', async ()
   expect([outcome, await refusal(lend(1n))]).toEqual(['bad_input', 'done']);
 });
 
-it('a closer is told its result, though later days were closed meanwhile', async () => {
+it('a day close returns its result, though later days were closed meanwhile', async () => {
   const { institution, close } = await newBank();
   const { controlRecords } = institution;
   await institution.fixOpening(FIRST);
@@ -332,7 +332,7 @@ it.each([
   expect(await chargesOf(loan)).toEqual([1_00n]);
 });
 
-it('the statements of many accounts look at few rows of each, and their tokens lead on', async () => {
+it('the statements of many accounts read few rows of each, and their page tokens continue them', async () => {
   const { lend } = await newBank();
   const loan = await lend(1_00n);
   const [current, principal] = [loan.account('current'), loan.account('principal')];
@@ -397,7 +397,7 @@ it.each([
   },
 );
 
-it('knows a fee again that release 0.4.0 has booked without a version', async () => {
+it('recognizes the retry of a fee that release 0.4.0 booked without a version record', async () => {
   const loan = await (await newBank()).lend(100_00n);
   const fee = { id: id(), amount: 5_00n };
   await book(feeOf(loan, fee));

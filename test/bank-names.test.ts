@@ -104,7 +104,7 @@ describe('a name', () => {
 });
 
 describe('digits', () => {
-  it('never stand silently for the wrong one of an id and a name', async () => {
+  it('are never silently taken for an id when they are a name, or the reverse', async () => {
     const [{ a, ledger, open }, other] = [await newLedger(), await newLedger()];
     const idOf = (text: string, only?: number) =>
       accountIdOf(client, parseAccount('account', text), only);

@@ -45,7 +45,7 @@ const SENDS: Record<string, (loan: Loan, order: Order) => Promise<Receipt>> = {
 };
 
 describe('a receipt', () => {
-  it('tells a retry the day and the split of the first try, also far back', async () => {
+  it('gives a retry the day and the allocation of the first attempt, even much later', async () => {
     const { close, lend } = await newBank();
     const loan = await lend(1_000_00n);
     await close(0);
@@ -450,7 +450,7 @@ describe('a repayment', () => {
     expect((await repay(loan, order(9_00n))).interest).toBe(50n + 1_00n + 50n);
   });
 
-  it("needs no unit but the loan's and the diary's, as other orders", async () => {
+  it("needs only the loan's unit and that of the control records, like other orders", async () => {
     const { institution, close, lend } = await newBank();
     const unit = institution.unitOf(institution.controlRecords.accountId);
     const { party } = await lend(1_000_00n, unit);

@@ -112,7 +112,7 @@ describe('a limit', () => {
     expect(limits).toContain((await one.standing()).limit);
   });
 
-  it('needs a product beyond doubt, and a refusal leaves nothing behind', async () => {
+  it('needs an unambiguous product, and a refusal leaves nothing behind', async () => {
     const bank = await bankOf([TERMS, { ...TERMS, product: 2 }, SAVINGS]);
     const one = await bank.customer(0n, 0n);
     expect(await message(one.set(1n))).toMatch(/^product: missing; .* 1, 2 whose/);
@@ -130,7 +130,7 @@ describe('a limit', () => {
     expect(await refusal(one.set(3n, { product: 1 }))).toBe('account_differs');
   });
 
-  it("of the recipe's bears no interest until an order takes it over", async () => {
+  it('booked by the recipe bears no interest until an order takes it over', async () => {
     const bank = await bankOf();
     const one = await bank.customer(0n, 0n);
     await bank.byRecipe(one.accountId, 2_000_00n);

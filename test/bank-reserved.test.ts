@@ -151,7 +151,7 @@ describe('in a reserved ledger', () => {
     }
   });
 
-  it('a writer that has taken or burnt the id of a closing does not stop it', async () => {
+  it('a writer that has taken the id of a closing, or made it fail, does not stop it', async () => {
     const { institution, customer, payment } = await reservedBank();
     const { party, accountId } = await customer(100_00n);
     for (const [i, amount] of [1n, 999_00n].entries()) {
@@ -253,7 +253,7 @@ describe('in a reserved ledger', () => {
   });
 });
 
-it('tells which ledgers are reserved, and which institutions are not', async () => {
+it('reports which ledgers are reserved, and which institutions are not', async () => {
   const { ledger } = await reservedBank();
   const open = (await newBank(runner, ++ledgers)).institution.ledger.number;
   await runner.createLedger({ number: ++ledgers, currency: 'points', scale: 0 });

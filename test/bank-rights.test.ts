@@ -86,7 +86,10 @@ const pairs = await Promise.all(
   }),
 );
 
-/** The cards' service books a name's first id in all units, or burns more of its ids than anybody tries. */
+/**
+ * As the card service, books the first id derived from `name` in all units, or makes more of its
+ * derived ids fail than the bank ever tries.
+ */
 async function spoil(how: 'takes' | 'burns', name: string, day = FIRST) {
   const [length, amount, status] =
     how === 'takes' ? [1, 0n, 'created'] : [2 * ATTEMPTS_MAX, 1n, 'exceeds_credits'];
@@ -185,7 +188,7 @@ describe('a writer of another ledger', () => {
     },
   );
 
-  it("that has the id of an institution's own account leaves it one diary", async () => {
+  it("that has the id of an institution's internal account leaves it one control account", async () => {
     const ledger = ++ledgers;
     await takeAccount(ownAccountId(ledger, OwnCode.cash), AccountFlag.spread);
     const banks = await Promise.all([1, 2, 3].map(() => newBank(operator, ledger)));
@@ -218,7 +221,7 @@ describe('a writer of another ledger', () => {
 });
 
 describe('a loan that is opened again', () => {
-  it('keeps a limit that an earlier release granted after many burnt ids', async () => {
+  it('keeps a limit that an earlier release granted after many failed ids', async () => {
     const { institution } = await newBank(operator, ++ledgers);
     const loan = new Loan(institution, 8n, { ...PRICING, firstDay: FIRST });
     const { once, granting } = grantOf(loan, PRICING.limit);
@@ -240,7 +243,7 @@ describe('a loan that is opened again', () => {
   });
 });
 
-it('a closed account burns one id, however often its charge is tried', async () => {
+it('a closed account makes one id fail, however often its charge is tried', async () => {
   const { institution, lend, close } = await newBank(operator, ++ledgers);
   const loan = await lend(1_000_00n);
   const closing = pending(
@@ -256,7 +259,7 @@ it('a closed account burns one id, however often its charge is tried', async () 
   expect(await operator.lookupTransfers([second])).toMatchObject([{ amount: 1_00n }]);
 });
 
-it("a close whose id is on another entry of the institution's diary ends after one seal", async () => {
+it("a close whose id is on another of the institution's control records ends after one seal", async () => {
   const { institution, close } = await newBank(operator, ++ledgers);
   await institution.controlRecords.enter(FIRST, 'the close', [
     { code: 77, page: FIRST, userData32: 0, userData128: 0n },
@@ -409,7 +412,7 @@ describe('a runner of several institutions', () => {
     expect(named.filter((ledger) => ledger === ledgers - 1)).toHaveLength(1);
   });
 
-  it('serves them if a writer of a currency has begun a diary there', async () => {
+  it("serves them if a writer of a currency's ledger has booked control records there", async () => {
     const { institution } = await recent();
     const controlRecords = ownAccountId(EUR, OwnCode.diary);
     const ids = [controlRecords, ownAccountId(EUR, OwnCode.diaryContra)];

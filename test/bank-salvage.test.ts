@@ -41,7 +41,10 @@ const LEDGER = 7_001;
 const SETTINGS = { administrators: [] };
 const NOTE = { partyName: 'Erika Mustermann' };
 
-/** A server that goes back to a copy of its folder stands for the successor, and the folder is the old disk. */
+/**
+ * Starts a bank whose server later returns to a copy of its data folder. That server plays the
+ * successor cluster, and the original folder the old disk.
+ */
 async function startBank(terms: object[] = [TERMS]) {
   const cluster = await GuardedCluster.start(1, SETTINGS);
   const client = new EvenkeelClient({ addresses: cluster.addresses });
@@ -199,7 +202,7 @@ it('does not charge a day again that the successor has charged under another id'
   const repay = async (loan: Loan, id: bigint) =>
     bookRepayment(await bank.reload(loan), { id, amount: 100_00n });
   await bank.lose(async () => {
-    // A refusal burns the first id of the charge, so it gets the second.
+    // A refusal makes the charge's first derived id fail, so the charge gets the second.
     const firstId = derivedId(FIRST, `the charge of account ${loan.account('principal')}`, 0);
     const refused = { debitAccountId: loan.account('interestDue'), creditAccountId: 99n };
     await client.transfer({ ...refused, id: firstId, amount: 1n, ledger: LEDGER, code: 1 });
@@ -210,7 +213,7 @@ it('does not charge a day again that the successor has charged under another id'
   expect(await chargesOf(loan)).toEqual([1_00n]);
 });
 
-it('keeps the id of a payment while any block stands against it', async () => {
+it("does not use up a payment's id while any block would refuse it", async () => {
   const bank = await startBank();
   const { client } = bank;
   const account = (id: bigint) => ({ id, ledger: LEDGER, code: 1 });

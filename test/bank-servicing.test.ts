@@ -535,7 +535,10 @@ describe('an imported loan', () => {
       { ...ASKED, party: 6n, nextDue: FIRST + 8, every: 10 },
     ];
 
-    /** The first run is killed after so many loans, with the accounts of one more. It is repeated five days later. */
+    /**
+     * Returns the books after an import that is killed after `done` loans, with the accounts of one
+     * more created, and is repeated 5 days later.
+     */
     async function booksAfter(done: number) {
       const terms = { ...EVEN, ...late };
       const bank = await newBank([terms], { chart });
@@ -610,7 +613,7 @@ describe('an imported loan', () => {
     }
   });
 
-  it('takes the day of its figures if none of its file is there', async () => {
+  it('takes its own as-of day if no loan of its file exists yet', async () => {
     const bank = await newBank([EVEN], { chart });
     await bank.liveThrough(2);
     const importing = await LoanImport.against(bank.institution, 2990);
@@ -630,7 +633,7 @@ describe('an imported loan', () => {
     expect(await importing.book([running])).toEqual([false]);
   });
 
-  it('is booked with the figures of one of two imports that come at once', async () => {
+  it('is booked with the amounts of one of two concurrent imports', async () => {
     const { institution } = await newBank([EVEN], { chart });
     const importing = await LoanImport.against(institution, 2990);
     const book = (principal: bigint) =>

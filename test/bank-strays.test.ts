@@ -324,7 +324,7 @@ describe('a writer in a ledger that is not reserved', () => {
     ['interestDue', TransferCode.payment],
     ['principal', TransferCode.payment],
   ] as const)(
-    'pays %s with code %d, and a backdated repayment equals a timely one',
+    'pays %s with code %d, and a backdated repayment equals one made on time',
     async (debt, code) => {
       const bank = await newBank();
       const loans = [await bank.lend(1_000_00n), await bank.lend(1_000_00n)] as const;
@@ -349,7 +349,7 @@ describe('a writer in a ledger that is not reserved', () => {
   );
 });
 
-it('believes no control record with an id of 64 bits but its own', async () => {
+it('trusts no control record with a 64-bit id except its own', async () => {
   const { institution, lend, liveThrough } = await newBank();
   const loan = await lend(1_000_00n);
   const [terms] = (await institution.present()).terms;

@@ -327,7 +327,7 @@ describe('the lock', () => {
     expect(await bank.wrong()).toHaveLength(1);
   });
 
-  it.each([FIRST + 5, undefined])('shuts what has lost a race for the money', async (maturity) => {
+  it.each([FIRST + 5, undefined])('is set on a deposit whose opening has lost a race for the money', async (maturity) => {
     const bank = await bankWith({ post: 'monthly' });
     const { party, accountId } = await bank.customer(1_000_00n);
     const cash = bank.institution.own('cash');

@@ -121,7 +121,7 @@ describe('a field that new terms leave out', () => {
     }
   });
 
-  it('is ended by a value or by null, and each change is told', async () => {
+  it('is ended by a value or by null, and each change is reported', async () => {
     const bank = await newBank([LOANS, TAXED], { chart: [MIGRATION] });
     const terms = [
       { ...TERMS, from, graceDays: null, lateFee: '0', nonAccrualDays: 0 },
@@ -149,7 +149,7 @@ describe('a field that new terms leave out', () => {
     }
   });
 
-  it('follows terms that are put before it, and unlisted terms that do not are told', async () => {
+  it('follows terms that are inserted before it, and unlisted terms that do not are reported', async () => {
     const last = { ...SAVINGS, from: '2024-03-01' };
     const between = { ...SAVINGS, from, tax: '30%' };
     const [listed, unlisted] = [await newBank([TAXED, last]), await newBank([TAXED, last])];

@@ -39,8 +39,9 @@ interface Deed<Kind = keyof typeof SEND> {
 }
 
 /**
- * Both loans have the `common` deeds. One has the `late` ones in time, and the other by corrections on
- * `correctedOn`. Only that one has the `bounced` repayments, which are reversed under a low limit.
+ * Generates a random history for two twin credit lines. Both get the `common` events. One gets the
+ * `late` events on time, and the other as corrections on `correctedOn`. Only the second gets the
+ * `bounced` repayments, which are reversed under a low limit.
  */
 function storyOf(random: Random) {
   const deed = <Kind>(day: number, kinds: readonly Kind[]): Deed<Kind> => ({

@@ -145,7 +145,7 @@ describe('a loan', () => {
     expect([await chargesOf(loan), (await loan.balances()).current]).toEqual([[0n], 1_200_00n]);
   });
 
-  it('goes by its margin, and by the rounding and order of its terms, though work is late', async () => {
+  it("follows its margin, and the rounding and payment order of its terms, though the day's work is late", async () => {
     const repayment = ['principal', 'fees', 'interest'];
     const terms = { ...TERMS, rate: '30%', rounding: 'nearest', repayment };
     const { institution, close, work, wrong } = await newBank([terms]);
@@ -194,7 +194,7 @@ describe('a loan', () => {
     expect([await drawn(fitting), await drawn(fitting)]).toEqual(['done', 'done']);
   });
 
-  it('is charged under the next id where one was burnt', async () => {
+  it('is charged under the next id if one has failed', async () => {
     const { institution, close, work, lend } = await newBank();
     const loan = await lend(1_000_00n);
     const burnt = derivedId(FIRST, `the charge of account ${loan.account('principal')}`, 0);
@@ -235,7 +235,7 @@ describe('a loan', () => {
   );
 });
 
-// The figures are those of example 17.3 of the LOAN procedure in the SAS/ETS User's Guide.
+// The numbers are those of example 17.3 of the LOAN procedure in the SAS/ETS User's Guide.
 it('a published loan costs 183,650.70 in 184 payments', async () => {
   const terms = { ...TERMS, rate: '8.25%', dayCount: '30E/360', rounding: 'nearest' };
   // All its days must be past.
@@ -261,7 +261,7 @@ it('a published loan costs 183,650.70 in 184 payments', async () => {
   expect(paid).toEqual({ payments: 184, interest: 183_650_70n, principal: 240_000_00n });
 });
 
-it('customers draw, repay and pay each other while days close, and each entry lies in one day', async () => {
+it('customers draw, repay and pay each other while days close, and each entry belongs to one day', async () => {
   const { institution, close, work, lend, wrong } = await newBank();
   const loans = await Promise.all([1, 2, 1, 2].map((unit) => lend(1_000_00n, unit, 3)));
   let isClosing = true;
@@ -297,8 +297,8 @@ it('customers draw, repay and pay each other while days close, and each entry li
   }
 });
 
-describe('work at a pace', () => {
-  it('takes a turn for each loan that it reads, and for each that it charges', async () => {
+describe('rate-limited work', () => {
+  it('counts each loan that it reads, and each that it charges, against the limit', async () => {
     const { institution, close, lend } = await newBank();
     await Promise.all([lend(1_000_00n, 1, 2), lend(1_000_00n, 2, 2), lend(1_000_00n, 2, 9)]);
     await close(0);

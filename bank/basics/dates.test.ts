@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { DAY_MS, daysFrom, firstOfMonth, parseDay, partsOf } from './dates.ts';
 
-it('has the calendar of Date on each day of its cycle of 400 years', () => {
+it('agrees with Date on each day of the 400-year cycle', () => {
   const days = [...daysFrom(-400, 146_097), parseDay('day', '9999-12-31')];
   const wrong = days.filter((day) => {
     const [time, { year, month, date }] = [new Date(day * DAY_MS), partsOf(day)];

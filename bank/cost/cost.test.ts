@@ -3,7 +3,7 @@ import type { Topology } from '../../client/index.ts';
 import { estimate } from './estimate.ts';
 import { ratesOf } from './measure.ts';
 
-it('prices what a loan used for the years of keeping, and its share for its days', () => {
+it("prices a loan's usage for the retention period, and its share of the cluster for its days", () => {
   const { used, share } = estimate(
     {
       closedDays: 72,
@@ -45,7 +45,7 @@ function view(serverId: number, hasCopy: boolean, transfersLed: number): Topolog
   } as unknown as Topology;
 }
 
-it('counts the copies of a unit, and a host with two servers once', () => {
+it('counts the replicas of a unit, and a host with two servers once', () => {
   expect(ratesOf([view(1, true, 100), view(2, false, 0), view(3, true, 20)], 1)).toEqual({
     cpuSecondsPerRow: 0.05,
     bytesPerRow: 400,

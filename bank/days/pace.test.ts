@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { RateLimiter } from './pace.ts';
 
-it('lets each turn wait for as long as those before it take at the rate', () => {
+it('delays each request by the time that the earlier ones take at the rate', () => {
   const turns = new RateLimiter(1_000);
   expect([100, 30, 500].map((count) => turns.take(count, 7))).toEqual([0, 100, 130]);
   expect(turns.take(1, 607)).toBe(30);
 });
 
-it('makes up for a short delay, and saves up no more however long it rests', () => {
+it('makes up for a short delay, and allows no larger burst after a long idle time', () => {
   const turns = new RateLimiter(1_000);
   const waitsAt = (nowMs: number) => Array.from({ length: 4 }, () => turns.take(100, nowMs));
   turns.take(100, 0);

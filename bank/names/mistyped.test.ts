@@ -22,7 +22,7 @@ it.each([
   expect(claim(text)).toThrow('name: this looks like an IBAN');
 });
 
-it('takes IBANs, and every number of a series that is as long as one', () => {
+it('accepts IBANs, and every account number of a series that is as long as one', () => {
   expect(claim('IBAN DE02 1203 0000 0000 2020 51')).not.toThrow();
   for (let i = 1_000; i < 1_300; i += 1) {
     for (const series of [

@@ -34,7 +34,7 @@ it.each([
   expect(() => parseName('name', text)).toThrow(new RegExp(`^name: .*${why}`));
 });
 
-it('keeps the key by which books have a name', () => {
+it('never changes the hash under which a name is stored', () => {
   expect(keyOf('DE89370400440532013000')).toEqual({
     userData64: 0x5f23d9fdb716860bn,
     userData32: 0x45381f22,

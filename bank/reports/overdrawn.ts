@@ -15,7 +15,7 @@ const { overdraftLimit, overdraftInterest, overdrawn } = OverdraftCode;
 /**
  * Reclassifies a closed day's balances for reports: removes overdraft limits, and moves overdrawn
  * accounts from liabilities to their own asset code. It scans the accounts to do so, which spares
- * end-of-day processing from reading them. With `ifLent`, a day without any overdraft limit is
+ * end-of-day processing from reading them. With `ifLent`, a day without an overdraft limit is
  * returned unchanged.
  */
 export async function withOverdrawn(

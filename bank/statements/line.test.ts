@@ -26,7 +26,7 @@ const PAYMENT: Booking = {
   timestamp: 1n,
 };
 
-it("has words for the bank's bookings, and none for another transfer with their code", () => {
+it("labels the bank's bookings, but not other transfers with the same code", () => {
   const to = (creditAccountId: bigint) => wordsOf({ ...PAYMENT, creditAccountId });
   expect(to(account('interestDue'))).toBe('Interest');
   expect(to(account('principal'))).toBe('Repayment of principal');
@@ -34,7 +34,7 @@ it("has words for the bank's bookings, and none for another transfer with their 
   expect(to(BigInt(BorrowerCode.principal))).toBeNull();
 });
 
-it('tells the refund of a fee from its taking back', () => {
+it('distinguishes a fee refund from its undoing', () => {
   const taken = { ...PAYMENT, code: TransferCode.feeRefunded, creditAccountId: account('feesDue') };
   const given = {
     ...taken,

@@ -83,7 +83,7 @@ it("shows a third person as the payer of a loan's instalment, and not as its rec
     expect(shown(CURRENT, debt, note)[0]).toBe('');
 });
 
-it("shows no id that may be of the bank's own account", () => {
+it("hides ids that may be of the bank's internal accounts", () => {
   for (const own of [spreadAccountId(4n), loan('feesDue'), limitAccountId(8n)])
     expect(shown(8n, own)).toEqual(['', '8']);
   expect(shown(ALICE, NOSTRO)[0]).toBe('');
@@ -91,7 +91,7 @@ it("shows no id that may be of the bank's own account", () => {
   expect(shown(8n, NOSTRO)).toEqual(['3', '8']);
 });
 
-it("knows all of a borrower's accounts by their ids", () => {
+it("recognizes all of a borrower's accounts by their ids", () => {
   for (const code of Object.values({ ...BorrowerCode, ...LaterBorrowerCode })) {
     const usual = borrowerAccountId(1, 7n, code);
     for (const id of [usual, spareAccountId(usual, 5)])

@@ -219,8 +219,9 @@ export class Life {
     this.cost = own + twin;
     if (this.plan.twin.extra === null) this.#same('an undone order costs nothing', twin, own);
     else {
-      // What was paid before a waiver is not waived, as the manual says. So much more principal
-      // remains, whose interest is under a sixth at the highest rate and over a whole life.
+      // What was paid before a waiver is not waived, as the manual says. That much more principal
+      // remains, and its interest is under 1/6 of it, even at the highest rate over a whole
+      // simulated life.
       const unwaived = this.own.waived - this.twin.waived;
       const most = own + (unwaived > 0n ? unwaived + unwaived / 6n : 0n);
       this.#same('paying more or earlier costs no more', twin, twin < most ? twin : most);
