@@ -1,3 +1,4 @@
+import { addFlags, clearFlags, hasAny, highHalf } from './fields.ts';
 import { AccountFlag, AccountRowWord, AccountWord, BALANCES_WORDS } from './layout.ts';
 import { copy } from './u128.ts';
 
@@ -11,12 +12,11 @@ export const BalanceRowWord = {
   balances: 4,
 } as const;
 
-const CLOSED_FLAG = AccountFlag.closed << 16;
 const CLOSED_BIT = 1 << 31;
 
 /** Gives the high word of `latestTransfer` in the BALANCE row of an account. */
 export function withClosedBit(latestHi: number, codeAndFlags: number): number {
-  return (codeAndFlags & CLOSED_FLAG) === 0 ? latestHi : latestHi | CLOSED_BIT;
+  return hasAny(highHalf(codeAndFlags), AccountFlag.closed) ? latestHi | CLOSED_BIT : latestHi;
 }
 
 /** Brings the ACCOUNT row at `to` up to date from the BALANCE row at `at`. */
@@ -27,8 +27,8 @@ export function applyBalances(
   to: number,
 ): void {
   const latestHi = balances[at + BalanceRowWord.latestTransfer + 1]!;
-  const open = accounts[to + AccountWord.codeAndFlags]! & ~CLOSED_FLAG;
-  accounts[to + AccountWord.codeAndFlags] = latestHi & CLOSED_BIT ? open | CLOSED_FLAG : open;
+  if (hasAny(latestHi, CLOSED_BIT)) addFlags(accounts, to, AccountFlag.closed);
+  else clearFlags(accounts, to, AccountFlag.closed);
   accounts[to + AccountRowWord.latestTransfer] = balances[at + BalanceRowWord.latestTransfer]!;
   accounts[to + AccountRowWord.latestTransfer + 1] = latestHi & ~CLOSED_BIT;
   accounts[to + AccountRowWord.transferCount] = balances[at + BalanceRowWord.transferCount]!;

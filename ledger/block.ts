@@ -7,7 +7,8 @@
  * A block with `blockingAmount` stops no side. It reserves its amount instead, whether the account
  * has that much or not, and the account's limit then keeps ordinary debits away from that money.
  */
-import { AccountFlag, RuleVersion, TransferFlag, TransferWord } from './layout.ts';
+import { flagsOf, hasAny, hasFlag } from './fields.ts';
+import { AccountFlag, RuleVersion, TransferFlag } from './layout.ts';
 
 export const BLOCKING_SIDES = TransferFlag.blockingDebit | TransferFlag.blockingCredit;
 export const BLOCKING = BLOCKING_SIDES | TransferFlag.blockingAmount;
@@ -27,15 +28,15 @@ export function blockingIn(ruleVersion: number): number {
 
 /** The transfer record at `at` sets or lifts a block, or is that of a block that has expired. */
 export function isBlocking(record: Uint32Array, at = 0): boolean {
-  return (record[at + TransferWord.codeAndFlags]! & (BLOCKING << 16)) !== 0;
+  return hasFlag(record, at, BLOCKING);
 }
 
 /** Gives the AccountFlag bits that the block of this record causes. */
 export function blockedBy(record: Uint32Array): number {
-  const flags = record[TransferWord.codeAndFlags]! >>> 16;
+  const flags = flagsOf(record);
   return (
-    (flags & TransferFlag.blockingDebit ? AccountFlag.debitsBlocked : 0) |
-    (flags & TransferFlag.blockingCredit ? AccountFlag.creditsBlocked : 0) |
-    (flags & TransferFlag.blockingAmount ? AccountFlag.amountBlocked : 0)
+    (hasAny(flags, TransferFlag.blockingDebit) ? AccountFlag.debitsBlocked : 0) |
+    (hasAny(flags, TransferFlag.blockingCredit) ? AccountFlag.creditsBlocked : 0) |
+    (hasAny(flags, TransferFlag.blockingAmount) ? AccountFlag.amountBlocked : 0)
   );
 }

@@ -1,3 +1,4 @@
+import { highHalf, packHalves } from './fields.ts';
 import { CLEARING_ACCOUNTS_MAX, CLEARING_NUMBER_SHIFT } from './layout.ts';
 
 /**
@@ -11,7 +12,7 @@ export function writeClearingId(
   at: number,
 ): void {
   const clearing = (kindWord >>> CLEARING_NUMBER_SHIFT) & (CLEARING_ACCOUNTS_MAX - 1);
-  words[at] = (kindWord & 0xffff_0000) | (clearing + 1);
+  words[at] = packHalves(clearing + 1, highHalf(kindWord));
   words[at + 1] = ledger;
   words[at + 2] = 0xffff_ffff;
   words[at + 3] = 0xffff_ffff;

@@ -8,7 +8,9 @@
  * sum is given as a power of two that it does not exceed, by its exponent; 0: there is none. An
  * event's word has the hint of its debit account in the low half.
  */
+
 import { BLOCKING } from './block.ts';
+import { BALANCING, flagsOf, hasAny, highHalf, lowHalf, packHalves } from './fields.ts';
 import { TransferFlag, TransferWord } from './layout.ts';
 
 /** Besides plain debits and credits the earlier events have these. Each includes those above it. */
@@ -46,18 +48,18 @@ export function addToTally(
   isDebit: boolean,
   blocking: number = BLOCKING,
 ): void {
-  const flags = record[r + TransferWord.codeAndFlags]! >>> 16;
+  const flags = flagsOf(record, r);
   let kind: number = Earlier.plain;
-  if (isDebit && (flags & blocking) !== 0) kind = Earlier.exclusive;
-  else if ((flags & F.voidPendingTransfer) !== 0) kind = Earlier.voids;
-  else if ((flags & F.postPendingTransfer) !== 0) kind = Earlier.posts;
+  if (isDebit && hasAny(flags, blocking)) kind = Earlier.exclusive;
+  else if (hasAny(flags, F.voidPendingTransfer)) kind = Earlier.voids;
+  else if (hasAny(flags, F.postPendingTransfer)) kind = Earlier.posts;
   else {
     const bits = bitsOf(record, r + TransferWord.amount);
     const sum = isDebit ? at : at + 1;
-    tally[sum] = (Math.max(tally[sum]! >>> 16, bits) << 16) | ((tally[sum]! & 0xffff) + 1);
+    tally[sum] = packHalves(lowHalf(tally[sum]!) + 1, Math.max(highHalf(tally[sum]!), bits));
     const own = isDebit ? F.balancingDebit | F.closingDebit : F.balancingCredit | F.closingCredit;
-    const isHuge = bits > ORDINARY_BITS_MAX && !(flags & (F.balancingDebit | F.balancingCredit));
-    if ((flags & own) !== 0 || isHuge) kind = Earlier.exclusive;
+    const isHuge = bits > ORDINARY_BITS_MAX && !hasAny(flags, BALANCING);
+    if (hasAny(flags, own) || isHuge) kind = Earlier.exclusive;
   }
   tally[at + KIND] = Math.max(tally[at + KIND]!, kind);
 }
@@ -89,8 +91,8 @@ function joinExponents(a: number, b: number): number {
 
 function exponentOf(sum: number): number {
   if (sum === 0) return 0;
-  const countBits = 32 - Math.clz32((sum & 0xffff) - 1);
-  return Math.min(EXPONENT_MAX, Math.max(1, (sum >>> 16) + countBits));
+  const countBits = 32 - Math.clz32(lowHalf(sum) - 1);
+  return Math.min(EXPONENT_MAX, Math.max(1, highHalf(sum) + countBits));
 }
 
 function bitsOf(words: Uint32Array, at: number): number {

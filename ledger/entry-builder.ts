@@ -1,4 +1,5 @@
 import type { Mark } from './comparison.ts';
+import { packHalves } from './fields.ts';
 import type { Horizon } from './horizon.ts';
 import { InvariantError, invariant } from './invariant.ts';
 import {
@@ -157,28 +158,16 @@ export function completeSubBatch(
 
 /** `items` come from Machine.dueTimeouts. */
 export function expireSubBatch(items: Uint32Array): Uint32Array {
-  const words = subBatch(SubBatchKind.expire, items.length / EXPIRE_ITEM_WORDS, items.length, 0, 0);
-  words.set(items, SUB_BATCH_HEADER_WORDS);
-  return words;
+  return itemsSubBatch(SubBatchKind.expire, items, EXPIRE_ITEM_WORDS);
 }
 
 export function prioritiesSubBatch(items: readonly number[]): Uint32Array {
-  const words = subBatch(
-    SubBatchKind.priorities,
-    items.length / PRIORITY_ITEM_WORDS,
-    items.length,
-    0,
-    0,
-  );
-  words.set(items, SUB_BATCH_HEADER_WORDS);
-  return words;
+  return itemsSubBatch(SubBatchKind.priorities, items, PRIORITY_ITEM_WORDS);
 }
 
 /** Each item has ERASURE_WORDS. */
 export function eraseNotesSubBatch(items: Uint32Array): Uint32Array {
-  const words = subBatch(SubBatchKind.eraseNotes, items.length / ERASURE_WORDS, items.length, 0, 0);
-  words.set(items, SUB_BATCH_HEADER_WORDS);
-  return words;
+  return itemsSubBatch(SubBatchKind.eraseNotes, items, ERASURE_WORDS);
 }
 
 /** The mark is `Machine.marked`. */
@@ -200,9 +189,7 @@ export function sealSubBatch(epoch: number): Uint32Array {
 /** `body` has the form that KEYS_WORDS tells. */
 export function keysSubBatch(body: Uint32Array): Uint32Array {
   invariant(body.length === KEYS_WORDS, 'a key has another length');
-  const words = subBatch(SubBatchKind.keys, 1, KEYS_WORDS, 0, 0);
-  words.set(body, SUB_BATCH_HEADER_WORDS);
-  return words;
+  return itemsSubBatch(SubBatchKind.keys, body, KEYS_WORDS);
 }
 
 export function horizonSubBatch(horizon: Horizon): Uint32Array {
@@ -219,6 +206,12 @@ export function unitInitSubBatch(unit: number, slots: Uint16Array): Uint32Array 
     const at = SUB_BATCH_HEADER_WORDS + (slot >>> 1);
     words[at] = words[at]! | (slots[slot]! << (slot % 2 === 0 ? 0 : 16));
   }
+  return words;
+}
+
+function itemsSubBatch(kind: number, items: ArrayLike<number>, itemWords: number): Uint32Array {
+  const words = subBatch(kind, items.length / itemWords, items.length, 0, 0);
+  words.set(items, SUB_BATCH_HEADER_WORDS);
   return words;
 }
 
@@ -241,7 +234,7 @@ function subBatch(
   flags: number,
 ): Uint32Array {
   const words = new Uint32Array(SUB_BATCH_HEADER_WORDS + bodyWords);
-  words[SubBatchWord.kindAndFlags] = (flags << 16) | kind;
+  words[SubBatchWord.kindAndFlags] = packHalves(kind, flags);
   words[SubBatchWord.count] = count;
   words[SubBatchWord.bodyWords] = bodyWords;
   words[SubBatchWord.unit] = unit;

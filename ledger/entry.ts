@@ -1,4 +1,5 @@
 import { isMember } from './crossing-kind.ts';
+import { hasAny, highHalf, isLinked, lowHalf, subBatchFlagsOf, subBatchKindOf } from './fields.ts';
 import { HORIZON_WORDS } from './horizon.ts';
 import {
   COMPARE_WORDS,
@@ -23,8 +24,6 @@ import {
   SubBatchFlag,
   SubBatchKind,
   SubBatchWord,
-  TransferFlag,
-  TransferWord,
   UNIT_MAX,
   WORD_BYTES,
 } from './layout.ts';
@@ -36,7 +35,7 @@ import {
   NoteWord,
   noteEnd,
 } from './note.ts';
-import { readU64 } from './words.ts';
+import { isZeroU64, readU64 } from './words.ts';
 
 /** An entry of the log does not parse. It was committed as it is, so the process must stop. */
 export class MalformedEntryError extends Error {
@@ -45,7 +44,6 @@ export class MalformedEntryError extends Error {
 
 /** Sequences are exact as doubles, so their high word must be below this. */
 const SEQUENCE_HIGH_END = 1 << 21;
-const LINKED = TransferFlag.linked << 16;
 
 export interface SubBatch {
   readonly kind: number;
@@ -90,10 +88,7 @@ export function readEntry(payload: Uint32Array): Entry {
     if (ruleVersion < RuleVersion.notes && concernsNotes(subBatch)) {
       malformed(`rule version ${ruleVersion} has no notes`);
     }
-    if (
-      ruleVersion < RuleVersion.overdrawing &&
-      (subBatch.flags & SubBatchFlag.overdrawing) !== 0
-    ) {
+    if (ruleVersion < RuleVersion.overdrawing && hasAny(subBatch.flags, SubBatchFlag.overdrawing)) {
       malformed(`rule version ${ruleVersion} has no overdrawing`);
     }
     if (ruleVersion < RuleVersion.horizon && subBatch.kind === SubBatchKind.horizon) {
@@ -118,17 +113,17 @@ export function readEntry(payload: Uint32Array): Entry {
 }
 
 function isSerializable({ kind, flags }: SubBatch): boolean {
-  return kind === SubBatchKind.priorities || (flags & SubBatchFlag.hints) !== 0;
+  return kind === SubBatchKind.priorities || hasAny(flags, SubBatchFlag.hints);
 }
 
 /** Returns where the words of HintWord start in a `createTransfers`; 0: it has none. */
 export function hintsOf({ flags, count, bodyAt }: SubBatch): number {
-  return (flags & SubBatchFlag.hints) === 0 ? 0 : bodyAt + count * RECORD_WORDS;
+  return hasAny(flags, SubBatchFlag.hints) ? bodyAt + count * RECORD_WORDS : 0;
 }
 
 /** Only a unit that follows RuleVersion.notes can apply such a sub-batch. */
 export function concernsNotes({ kind, flags }: Pick<SubBatch, 'kind' | 'flags'>): boolean {
-  return kind === SubBatchKind.eraseNotes || (flags & SubBatchFlag.notes) !== 0;
+  return kind === SubBatchKind.eraseNotes || hasAny(flags, SubBatchFlag.notes);
 }
 
 /**
@@ -136,7 +131,7 @@ export function concernsNotes({ kind, flags }: Pick<SubBatch, 'kind' | 'flags'>)
  * spread account, and for the members of a chain that a `complete` ends.
  */
 export function mayAddAccounts(kind: number, flags: number): boolean {
-  const isAsked = kind === SubBatchKind.createAccounts && (flags & SubBatchFlag.parts) === 0;
+  const isAsked = kind === SubBatchKind.createAccounts && !hasAny(flags, SubBatchFlag.parts);
   return isAsked || kind === SubBatchKind.decide;
 }
 
@@ -183,15 +178,14 @@ export function asEntryWords(payload: Uint8Array): Uint32Array {
 function readSubBatch(payload: Uint32Array, at: number): SubBatch {
   const bodyAt = at + SUB_BATCH_HEADER_WORDS;
   if (bodyAt > payload.length) malformed(`a sub-batch header at word ${at} is cut off`);
-  const kindAndFlags = payload[at + SubBatchWord.kindAndFlags]!;
-  const kind = kindAndFlags & 0xffff;
-  const flags = kindAndFlags >>> 16;
+  const kind = subBatchKindOf(payload, at);
+  const flags = subBatchFlagsOf(payload, at);
   const count = payload[at + SubBatchWord.count]!;
   const unit = payload[at + SubBatchWord.unit]!;
   if (count > EVENTS_PER_REQUEST_MAX) malformed(`a sub-batch has ${count} events`);
   const isClients = kind === SubBatchKind.createAccounts || kind === SubBatchKind.createTransfers;
   const takesHints = kind === SubBatchKind.createTransfers || kind === SubBatchKind.decide;
-  const hasHints = takesHints && (flags & SubBatchFlag.hints) !== 0;
+  const hasHints = takesHints && hasAny(flags, SubBatchFlag.hints);
   const knownFlags =
     (hasHints ? SubBatchFlag.hints | SubBatchFlag.amounts | SubBatchFlag.notes : 0) |
     SubBatchFlag.balances |
@@ -203,9 +197,9 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     (kind === SubBatchKind.createAccounts ? SubBatchFlag.parts : 0) |
     (mayAddAccounts(kind, flags) ? SubBatchFlag.memoryFull : 0) |
     (kind === SubBatchKind.complete ? SubBatchFlag.amounts : 0);
-  if ((flags & ~knownFlags) !== 0) malformed(`a sub-batch has the flags ${flags}`);
+  if (hasAny(flags, ~knownFlags)) malformed(`a sub-batch has the flags ${flags}`);
   let bodyWords = bodyWordsOf(kind, count, flags);
-  if (kind === SubBatchKind.createTransfers && (flags & SubBatchFlag.notes) !== 0) {
+  if (kind === SubBatchKind.createTransfers && hasAny(flags, SubBatchFlag.notes)) {
     bodyWords = endOfNotes(payload, bodyAt, count, bodyAt + bodyWords) - bodyAt;
   }
   if (payload[at + SubBatchWord.bodyWords] !== bodyWords || bodyAt + bodyWords > payload.length) {
@@ -246,8 +240,8 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
 }
 
 function bodyWordsOf(kind: number, count: number, flags: number): number {
-  const amounts = (flags & SubBatchFlag.amounts) === 0 ? 0 : count * 4;
-  const hints = (flags & SubBatchFlag.hints) === 0 ? 0 : HintWord.earlier + count;
+  const amounts = hasAny(flags, SubBatchFlag.amounts) ? count * 4 : 0;
+  const hints = hasAny(flags, SubBatchFlag.hints) ? HintWord.earlier + count : 0;
   switch (kind) {
     case SubBatchKind.unitInit:
       return SLOT_COUNT / 2;
@@ -293,7 +287,7 @@ export function slotsAt(payload: Uint32Array, at: number): Uint16Array {
   const slots = new Uint16Array(SLOT_COUNT);
   for (let slot = 0; slot < SLOT_COUNT; slot += 1) {
     const word = payload[at + (slot >>> 1)]!;
-    slots[slot] = slot % 2 === 0 ? word & 0xffff : word >>> 16;
+    slots[slot] = slot % 2 === 0 ? lowHalf(word) : highHalf(word);
   }
   return slots;
 }
@@ -301,8 +295,7 @@ export function slotsAt(payload: Uint32Array, at: number): Uint16Array {
 /** Sequences start from 1 and are exact as doubles. */
 function checkSequences(payload: Uint32Array, from: number, count: number, itemWords: number) {
   for (let i = 0, at = from; i < count; i += 1, at += itemWords) {
-    const isSequence =
-      (payload[at]! | payload[at + 1]!) !== 0 && payload[at + 1]! < SEQUENCE_HIGH_END;
+    const isSequence = !isZeroU64(payload, at) && payload[at + 1]! < SEQUENCE_HIGH_END;
     if (!isSequence) malformed('a sequence is out of range');
   }
 }
@@ -311,8 +304,7 @@ function checkCrossingKinds(payload: Uint32Array, from: number, count: number): 
   for (let i = 0, at = from; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
     const kind = kindOfItem(payload, at);
     if (kind > CrossingKind.account) malformed(`a crossing is of kind ${kind}`);
-    const codeAndFlags = at + DecideItemWord.record + TransferWord.codeAndFlags;
-    const goesOn = isMember(kind) && (payload[codeAndFlags]! & LINKED) !== 0;
+    const goesOn = isMember(kind) && isLinked(payload, at + DecideItemWord.record);
     const isCut = i === count - 1 || kindOfItem(payload, at + DECIDE_ITEM_WORDS) !== kind;
     if (goesOn && isCut) malformed('a chain is cut off');
   }

@@ -10,7 +10,9 @@
  * retired: they leave the index, and no transfer may have one any more. That depends on the id alone.
  * All other ids stay in the index for ever, without their rows.
  */
+
 import { HASH_BYTES } from './audit-layout.ts';
+import { codeOf, highHalf, lowHalf, packHalves } from './fields.ts';
 import { invariant } from './invariant.ts';
 import { PendingState, TransferRowWord, TransferWord } from './layout.ts';
 import { isHighHalfMax } from './u128.ts';
@@ -89,7 +91,7 @@ export class Horizon implements HorizonFields {
     new Uint8Array(words.buffer, Word.root * 4, HASH_BYTES).set(root);
     for (const [i, { accountFrom, accountTo, codeFrom, codeTo, since }] of rules.entries()) {
       const at = Word.rules + i * RULE_WORDS;
-      words.set([accountFrom, accountTo, (codeTo << 16) | codeFrom], at);
+      words.set([accountFrom, accountTo, packHalves(codeFrom, codeTo)], at);
       writeU64(words, at + RuleWord.since, since);
     }
     return new Horizon(words);
@@ -111,8 +113,8 @@ export class Horizon implements HorizonFields {
       return {
         accountFrom: rule[RuleWord.accountFrom]!,
         accountTo: rule[RuleWord.accountTo]!,
-        codeFrom: rule[RuleWord.codes]! & CODE_MAX,
-        codeTo: rule[RuleWord.codes]! >>> 16,
+        codeFrom: lowHalf(rule[RuleWord.codes]!),
+        codeTo: highHalf(rule[RuleWord.codes]!),
         since: readU64(rule, RuleWord.since),
       };
     });
@@ -138,7 +140,7 @@ export class Horizon implements HorizonFields {
   /** A rule keeps the TRANSFER row for the account whose id is at `side` of its record. */
   keepsFor(rows: Uint32Array, at: number, side: number): boolean {
     const end = rows[at + side]!;
-    const code = rows[at + TransferWord.codeAndFlags]! & CODE_MAX;
+    const code = codeOf(rows, at);
     for (const rule of this.rules) {
       if (!isOf(rule, end, code, code)) continue;
       if (readU64(rows, at + TransferRowWord.rowTimestamp) > rule.since) return true;

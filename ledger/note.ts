@@ -10,9 +10,11 @@
  * Notes have one packed form in requests, log entries, folds and answers: a head, and then nonce and
  * content unless the note is erased. They lie one after the other, and `noteEnd` leads to the next.
  */
+
 import { hash } from 'node:crypto';
 import { HASH_BYTES } from './audit-layout.ts';
-import { TransferFlag, TransferWord, WORD_BYTES } from './layout.ts';
+import { hasFlag } from './fields.ts';
+import { TransferFlag, WORD_BYTES } from './layout.ts';
 
 export const NoteWord = {
   /**
@@ -78,7 +80,7 @@ export const ErasureReason = {
 export const NOTED = TransferFlag.noted << 16;
 
 export function isNoted(records: Uint32Array, at: number): boolean {
-  return (records[at + TransferWord.codeAndFlags]! & NOTED) !== 0;
+  return hasFlag(records, at, TransferFlag.noted);
 }
 
 export function isErased(notes: Uint32Array, at: number): boolean {

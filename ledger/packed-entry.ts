@@ -1,4 +1,5 @@
 import { asEntryWords, MalformedEntryError } from './entry.ts';
+import { subBatchKindOf } from './fields.ts';
 import {
   DECIDE_HEADER_WORDS,
   DECIDE_ITEM_WORDS,
@@ -121,7 +122,7 @@ interface Records {
 }
 
 function recordsOf(entry: Uint32Array, at: number): Records {
-  const kind = entry[at + SubBatchWord.kindAndFlags]! & 0xffff;
+  const kind = subBatchKindOf(entry, at);
   const words = SUB_BATCH_HEADER_WORDS + entry[at + SubBatchWord.bodyWords]!;
   const count = entry[at + SubBatchWord.count]!;
   if (kind === SubBatchKind.decide) {

@@ -1,3 +1,4 @@
+import { BALANCING, flagsOf, hasAll, hasFlag, RESOLVING } from './fields.ts';
 import {
   CLEARING_ACCOUNTS_MAX,
   CLEARING_NUMBER_SHIFT,
@@ -5,13 +6,7 @@ import {
   RowKindFlag,
   TransferFlag,
   TransferRowWord,
-  TransferWord,
 } from './layout.ts';
-
-const BALANCES_CREDIT = TransferFlag.balancingCredit << 16;
-const BALANCES_BOTH = BALANCES_CREDIT | (TransferFlag.balancingDebit << 16);
-const IMPORTED = TransferFlag.imported << 16;
-const RESOLVES = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer) << 16;
 
 export function rowKindOf(rows: Uint32Array, at = 0): number {
   return rows[at + TransferRowWord.kind]! & 0xff;
@@ -44,7 +39,7 @@ export function isTransfer(rows: Uint32Array, at = 0): boolean {
 
 /** The record is that of a post or a void. */
 export function resolves(records: Uint32Array, at = 0): boolean {
-  return (records[at + TransferWord.codeAndFlags]! & RESOLVES) !== 0;
+  return hasFlag(records, at, RESOLVING);
 }
 
 /** The row books a post or a void. */
@@ -76,7 +71,7 @@ export function isExpiry(rows: Uint32Array, at = 0): boolean {
  * transfer records or rows.
  */
 export function startsAtCredit(records: Uint32Array, at = 0): boolean {
-  return (records[at + TransferWord.codeAndFlags]! & BALANCES_CREDIT) !== 0;
+  return hasFlag(records, at, TransferFlag.balancingCredit);
 }
 
 /**
@@ -87,17 +82,17 @@ export function isEarmarked(records: Uint32Array, at = 0): boolean {
 }
 
 export function isImported(records: Uint32Array, at = 0): boolean {
-  return (records[at + TransferWord.codeAndFlags]! & IMPORTED) !== 0;
+  return hasFlag(records, at, TransferFlag.imported);
 }
 
 /** Between units the one that is asked last decides the amount of such a transfer. */
 export function balancesBoth(records: Uint32Array, at = 0): boolean {
-  return (records[at + TransferWord.codeAndFlags]! & BALANCES_BOTH) === BALANCES_BOTH;
+  return hasAll(flagsOf(records, at), BALANCING);
 }
 
 /** The record has a flag by which it may book less than its amount. */
 export function balances(records: Uint32Array, at = 0): boolean {
-  return (records[at + TransferWord.codeAndFlags]! & BALANCES_BOTH) !== 0;
+  return hasFlag(records, at, BALANCING);
 }
 
 /** The row is a new transfer's that started in this unit, and has no RowKindFlag.chained. */

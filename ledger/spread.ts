@@ -16,6 +16,14 @@ export function isSpreadId(words: Uint32Array, at: number): boolean {
 }
 
 /**
+ * Whether the account id at `at` may be that of a spread or clearing account, which any unit can
+ * hold whatever the id's hash slot. For speed it tests only the highest word.
+ */
+export function mayBeInAnyUnit(words: Uint32Array, at: number): boolean {
+  return words[at + 3] === HIGH_HALF_HI;
+}
+
+/**
  * Returns where in the transfer record at `at` the id stands whose slot tells the unit of the debit
  * side, which is the transfer's home. This is the debit account's id; if that is spread it is the
  * credit account's, unless both are.

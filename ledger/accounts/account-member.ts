@@ -1,4 +1,6 @@
+import { hasFlag } from '../fields.ts';
 import type { OpenPlace } from '../handle.ts';
+import { invariant } from '../invariant.ts';
 import { AccountFlag, AccountWord, OpenRowWord } from '../layout.ts';
 import { isSpreadId } from '../spread.ts';
 import { HotWord } from '../state/account-store.ts';
@@ -8,7 +10,6 @@ import { AccountStatus, CREATED } from '../status.ts';
 import { createOwned, statusBeforeId } from './create-accounts.ts';
 
 const W = AccountWord;
-const IMPORTED = AccountFlag.imported << 16;
 
 // A unit sees one new account of a chain over units: it is to have the account, or a part of it, or
 // neither.
@@ -21,7 +22,7 @@ export function isForUnit(state: LedgerState, record: Uint32Array, at: number): 
 export function statusOfNewAccount(state: LedgerState, record: Uint32Array, at: number): number {
   // An imported account must be newer than all that its unit has, which it may not be any more once
   // all have agreed.
-  const isImported = (record[at + W.codeAndFlags]! & IMPORTED) !== 0;
+  const isImported = hasFlag(record, at, AccountFlag.imported);
   return isImported ? AccountStatus.crossing_chain_unsupported : statusBeforeId(state, record, at);
 }
 
@@ -35,6 +36,7 @@ export function tryAccount(
   at: number,
   event: number,
 ): number {
+  invariant(state.chain.open, 'an account is tried where it cannot be undone');
   return isForUnit(state, record, at) ? createOwned(state, record, at, event) : CREATED;
 }
 

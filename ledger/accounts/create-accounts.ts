@@ -18,6 +18,7 @@
  * fail, and whoever asks for the same id is told to ask again. machine/chain-over-units.ts has the
  * protocol.
  */
+import { codeOf, flagsOf, hasAll, hasAny, ledgerOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountFlag, AccountWord } from '../layout.ts';
 import { isSpreadId } from '../spread.ts';
@@ -30,6 +31,8 @@ import { existingAccountStatus } from '../transfers/exists-rules.ts';
 import { importedAccountStatus, timestampStatus } from '../transfers/import-rules.ts';
 import { isHighHalfMax, isZero } from '../u128.ts';
 
+const W = AccountWord;
+const S = AccountStatus;
 const LIMITS = AccountFlag.debitsMustNotExceedCredits | AccountFlag.creditsMustNotExceedDebits;
 const KNOWN_FLAGS = 0x7f;
 /**
@@ -45,7 +48,7 @@ export function createAccount(
   at: number,
   event: number,
 ): number {
-  if (!ownsId(state, words, at + AccountWord.id)) return InternalStatus.wrong_unit;
+  if (!ownsId(state, words, at + W.id)) return InternalStatus.wrong_unit;
   const early = statusBeforeId(state, words, at);
   return early === OK ? createOwned(state, words, at, event) : early;
 }
@@ -57,17 +60,17 @@ export function createOwned(
   at: number,
   event: number,
 ): number {
-  const known = state.accounts.find(words, at + AccountWord.id);
+  const known = state.accounts.find(words, at + W.id);
   if (known !== NO_ACCOUNT) return statusOfKnown(state, known, words, at);
-  if (state.comingAccounts.has(words, at + AccountWord.id)) return InternalStatus.in_flight;
+  if (state.comingAccounts.has(words, at + W.id)) return InternalStatus.in_flight;
   const status = statusOfFields(words, at);
   if (status !== OK) return status;
-  if (state.isMemoryFull) return AccountStatus.memory_full;
+  if (state.isMemoryFull) return S.memory_full;
   const { outcome } = state;
   if (state.isImport) {
-    const imported = importedAccountStatus(state, words, at + AccountWord.timestamp, event);
+    const imported = importedAccountStatus(state, words, at + W.timestamp, event);
     if (imported !== OK) return imported;
-    outcome.takeTimestamp(words, at + AccountWord.timestamp);
+    outcome.takeTimestamp(words, at + W.timestamp);
   }
   const { timestampLo, timestampHi } = outcome;
   noteAccount(state, state.accounts.create(words, at, timestampLo, timestampHi));
@@ -82,18 +85,14 @@ function ownsId(state: LedgerState, words: Uint32Array, at: number): boolean {
 }
 
 export function statusBeforeId(state: LedgerState, words: Uint32Array, at: number): number {
-  const W = AccountWord;
-  const flags = words[at + W.codeAndFlags]! >>> 16;
-  const isImported = (flags & AccountFlag.imported) !== 0;
-  const lo = words[at + W.timestamp]!;
-  const hi = words[at + W.timestamp + 1]!;
-  const timestamp = timestampStatus(state, isImported, lo, hi, AccountStatus);
+  const flags = flagsOf(words, at);
+  const timestamp = timestampStatus(state, words, at, hasAny(flags, AccountFlag.imported), S);
   if (timestamp !== OK) return timestamp;
-  if (words[at + W.reserved] !== 0) return AccountStatus.reserved_field;
-  if ((flags & ~KNOWN_FLAGS) !== 0) return AccountStatus.reserved_flag;
-  if (isZero(words, at + W.id)) return AccountStatus.id_must_not_be_zero;
+  if (words[at + W.reserved] !== 0) return S.reserved_field;
+  if (hasAny(flags, ~KNOWN_FLAGS)) return S.reserved_flag;
+  if (isZero(words, at + W.id)) return S.id_must_not_be_zero;
   // The ids of clearing accounts end in 2^128 - 1; all of them are closed to clients.
-  if (isHighHalfMax(words, at + W.id)) return AccountStatus.id_must_not_be_int_max;
+  if (isHighHalfMax(words, at + W.id)) return S.id_must_not_be_int_max;
   return OK;
 }
 
@@ -104,7 +103,7 @@ function statusOfKnown(
   at: number,
 ): number {
   const status = existingAccountStatus(state, handle, words, at);
-  if (status === AccountStatus.exists) {
+  if (status === S.exists) {
     const page = state.accounts.pageOf(handle);
     const row = state.accounts.offsetOf(handle);
     state.outcome.takeTimestamp(page, row + HotWord.timestamp);
@@ -113,18 +112,17 @@ function statusOfKnown(
 }
 
 function statusOfFields(words: Uint32Array, at: number): number {
-  const W = AccountWord;
-  const flags = words[at + W.codeAndFlags]! >>> 16;
-  const isSpread = (flags & AccountFlag.spread) !== 0;
-  if ((flags & LIMITS) === LIMITS || (isSpread && (flags & NOT_SPREAD) !== 0)) {
-    return AccountStatus.flags_are_mutually_exclusive;
+  const flags = flagsOf(words, at);
+  const isSpread = hasAny(flags, AccountFlag.spread);
+  if (hasAll(flags, LIMITS) || (isSpread && hasAny(flags, NOT_SPREAD))) {
+    return S.flags_are_mutually_exclusive;
   }
-  if (isSpread !== isSpreadId(words, at + W.id)) return AccountStatus.spread_flag_must_match_id;
-  if (!isZero(words, at + W.debitsPending)) return AccountStatus.debits_pending_must_be_zero;
-  if (!isZero(words, at + W.debitsPosted)) return AccountStatus.debits_posted_must_be_zero;
-  if (!isZero(words, at + W.creditsPending)) return AccountStatus.credits_pending_must_be_zero;
-  if (!isZero(words, at + W.creditsPosted)) return AccountStatus.credits_posted_must_be_zero;
-  if (words[at + W.ledger] === 0) return AccountStatus.ledger_must_not_be_zero;
-  if ((words[at + W.codeAndFlags]! & 0xffff) === 0) return AccountStatus.code_must_not_be_zero;
+  if (isSpread !== isSpreadId(words, at + W.id)) return S.spread_flag_must_match_id;
+  if (!isZero(words, at + W.debitsPending)) return S.debits_pending_must_be_zero;
+  if (!isZero(words, at + W.debitsPosted)) return S.debits_posted_must_be_zero;
+  if (!isZero(words, at + W.creditsPending)) return S.credits_pending_must_be_zero;
+  if (!isZero(words, at + W.creditsPosted)) return S.credits_posted_must_be_zero;
+  if (ledgerOf(words, at) === 0) return S.ledger_must_not_be_zero;
+  if (codeOf(words, at) === 0) return S.code_must_not_be_zero;
   return OK;
 }

@@ -9,6 +9,7 @@
  * each unit that corrects guesses, and a few for each amount that depends on another unit's. An
  * account that keeps changing is held still for them by its turn.
  */
+import { hasAny, hasFlag } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { CrossingKind, OpenFlag, TransferFlag, TransferWord } from '../layout.ts';
 import { balancesBoth } from '../row-kind.ts';
@@ -42,7 +43,7 @@ export function fixAmount(
     balanceCredit(limit, accounts.pageOf(credit), accounts.offsetOf(credit));
   }
   const fits = !greater(amounts, at, limit, 0);
-  const isGuessed = (flags[member]! & OpenFlag.guessed) !== 0;
+  const isGuessed = hasAny(flags[member]!, OpenFlag.guessed);
   const isRight = !isSecond || equal(amounts, at, limit, 0) || (fits && !isGuessed);
   const isOursAlone =
     !isSecond && !balancesElsewhere(state, true) && !balancesElsewhere(state, false);
@@ -87,6 +88,5 @@ function balancesElsewhere(state: LedgerState, isDebit: boolean): boolean {
 }
 
 function isBalanced({ stored }: LedgerState, isDebit: boolean): boolean {
-  const flag = isDebit ? TransferFlag.balancingDebit : TransferFlag.balancingCredit;
-  return ((stored[W.codeAndFlags]! >>> 16) & flag) !== 0;
+  return hasFlag(stored, 0, isDebit ? TransferFlag.balancingDebit : TransferFlag.balancingCredit);
 }

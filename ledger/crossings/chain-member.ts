@@ -1,18 +1,11 @@
-import { BLOCKING } from '../block.ts';
+import { isBlocking } from '../block.ts';
 import { openFlagsOf } from '../crossing-kind.ts';
+import { hasAny, isPending, ledgerOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
-import {
-  OpenFlag,
-  OpenRowWord,
-  RowKind,
-  RowKindFlag,
-  TransferFlag,
-  TransferWord,
-} from '../layout.ts';
+import { OpenFlag, OpenRowWord, RowKind, RowKindFlag, TransferWord } from '../layout.ts';
 import { balances, resolves, rowKindOn } from '../row-kind.ts';
-import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
 import { markFailedIfTransient, OK } from '../transfers/amount-rules.ts';
@@ -26,11 +19,10 @@ import {
   statusWithoutRow,
 } from '../transfers/exists-rules.ts';
 import {
-  addToColumn,
+  applyToAccounts,
   bookTransfer,
   notePendingSide,
   noteRequested,
-  setClosed,
 } from '../transfers/posting.ts';
 import { statusOfSide } from '../transfers/side-rules.ts';
 import { statusOfMissing } from '../transfers/undecided.ts';
@@ -38,7 +30,6 @@ import { equal } from '../u128.ts';
 import { settleResolution } from './resolve-in-chain.ts';
 
 const W = TransferWord;
-const F = TransferFlag;
 
 /**
  * The unit of a member's other side has not been asked yet, or has found an account of the record's
@@ -120,7 +111,7 @@ export function chooseMembers(state: LedgerState, record: Uint32Array, at: numbe
   if (debitUnit === creditUnit) return 0;
   const [side, otherUnit] =
     debitUnit === state.unit ? (['credit', creditUnit] as const) : (['debit', debitUnit] as const);
-  const ledger = record[at + W.ledger]!;
+  const ledger = ledgerOf(record, at);
   const chosen = chooseClearing(state, ledger, otherUnit, side, record, at + W.amount);
   return clearingAt(state, needChosen(state, chosen, ledger, otherUnit));
 }
@@ -137,6 +128,7 @@ export function tryMember(
   clearing: number,
   other: OtherSide,
 ): number {
+  invariant(state.chain.open, 'a chain member is tried where it cannot be undone');
   const debit = accountOfSide(state, record, at, true, clearing);
   if (debit === NO_ACCOUNT) return statusOfMissing(state, record, at, true);
   const credit = accountOfSide(state, record, at, false, clearing);
@@ -162,9 +154,9 @@ function statusOfLedgers(
   credit: AccountHandle,
   other: OtherSide,
 ): number {
-  const ledger = record[at + W.ledger]!;
-  const ofDebit = accounts.wordOf(debit, HotWord.ledger);
-  const ofCredit = accounts.wordOf(credit, HotWord.ledger);
+  const ledger = ledgerOf(record, at);
+  const ofDebit = accounts.ledgerOf(debit);
+  const ofCredit = accounts.ledgerOf(credit);
   if (ofDebit === ledger && ofCredit === ledger && other !== 'other ledger') return OK;
   return ofDebit === ofCredit || other === 'untested'
     ? TransferStatus.transfer_must_have_the_same_ledger_as_accounts
@@ -182,8 +174,8 @@ export function settleMember(
   const row = state.channels.pool.offsetOf(place);
   const record = row + OpenRowWord.record;
   const flags = openFlagsOf(words, row);
-  invariant(decided !== CREATED || !(flags & OpenFlag.doomed), 'a doomed chain was booked');
-  const isHere = touches(state, words, record) && !(flags & OpenFlag.noMoney);
+  invariant(decided !== CREATED || !hasAny(flags, OpenFlag.doomed), 'a doomed chain was booked');
+  const isHere = touches(state, words, record) && !hasAny(flags, OpenFlag.noMoney);
   if (isHere && resolves(words, record)) settleResolution(state, place, decided, event);
   else if (isHere && decided === CREATED) {
     const clearing = words[row + OpenRowWord.clearing]!;
@@ -191,7 +183,7 @@ export function settleMember(
     const credit = accountOfSide(state, words, record, false, clearing);
     book(state, words, record, debit, credit, clearing, words, row + OpenRowWord.requested);
   }
-  if (!(flags & OpenFlag.noId)) markFailedIfTransient(state, decided, words, record);
+  if (!hasAny(flags, OpenFlag.noId)) markFailedIfTransient(state, decided, words, record);
 }
 
 function book(
@@ -204,27 +196,21 @@ function book(
   requested: Uint32Array,
   requestedAt: number,
 ): void {
-  const flags = record[at + W.codeAndFlags]! >>> 16;
-  const isPending = (flags & F.pending) !== 0;
-  const amount = at + W.amount;
-  const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
-  addToColumn(state, debit, isPending ? debitsPending : debitsPosted, record, amount);
-  addToColumn(state, credit, isPending ? creditsPending : creditsPosted, record, amount);
+  applyToAccounts(state, record, at, debit, credit);
   state.outcome.takeTimestamp(record, at + W.timestamp);
   const debitUnit = state.debitUnitOf(record, at);
   const creditUnit = state.creditUnitOf(record, at);
   const isHome = debitUnit === state.unit;
-  if (isHome && (flags & F.closingDebit) !== 0) setClosed(state, debit, true);
-  if (creditUnit === state.unit && (flags & F.closingCredit) !== 0) setClosed(state, credit, true);
+
   const leg =
     debitUnit === creditUnit ? RowKind.both : isHome ? RowKind.debitSide : RowKind.creditSide;
   const otherUnit = leg === RowKind.both ? 0 : isHome ? creditUnit : debitUnit;
   const hash = state.ids.hashOf(record, at + W.id);
   const flagged = rowKindOn(leg, clearing) | RowKindFlag.chained;
   bookTransfer(state, record, at, hash, debit, credit, flagged, otherUnit, state.time);
-  if (balances(record, at) && !equal(record, amount, requested, requestedAt)) {
+  if (balances(record, at) && !equal(record, at + W.amount, requested, requestedAt)) {
     noteRequested(state, requested, requestedAt);
   }
-  if (isPending) notePendingSide(state, record, at, isHome);
-  if ((flags & BLOCKING) !== 0) setBlock(state);
+  if (isPending(record, at)) notePendingSide(state, record, at, isHome);
+  if (isBlocking(record, at)) setBlock(state);
 }

@@ -1,5 +1,6 @@
 import { settleAccount } from '../accounts/account-member.ts';
-import { isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
+import { hasOpenFlag, isNewTransfer, kindOf } from '../crossing-kind.ts';
+import { flagsOf, hasAny } from '../fields.ts';
 import type { OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -53,13 +54,16 @@ export function complete(
   event: number,
 ): number {
   const { channels, outcome } = state;
+  invariant(!state.chain.open, 'a completion is final, but a chain could undo it');
   outcome.crossing(channel.otherUnit, sequence);
   const place = channels.findOpen(channel, sequence);
   if (place < 0) return InternalStatus.already_complete;
   const words = channels.pool.pageOf(place);
   const row = channels.pool.offsetOf(place);
   const record = row + OpenRowWord.record;
-  outcome.takeTimestamp(words, record + TransferWord.timestamp);
+  invariant(words[row + OpenRowWord.farUnit] === channel.otherUnit, 'a crossing changed channel');
+  invariant(readSafeU64(words, row + OpenRowWord.sequence) === sequence, 'a crossing is misfiled');
+  outcome.takeTimestamp(words, record + W.timestamp);
   const kind = kindOf(words, row);
   if (kind === CrossingKind.account) settleAccount(state, place, farStatus);
   else removeEarmark(state, place);
@@ -68,7 +72,7 @@ export function complete(
   else if (kind !== CrossingKind.account) {
     invariant(farStatus === CREATED, 'the far unit refused what home had decided');
   }
-  if (farStatus === CREATED && (openFlagsOf(words, row) & OpenFlag.balances) !== 0) {
+  if (farStatus === CREATED && hasOpenFlag(words, row, OpenFlag.balances)) {
     const isCredit = isNewTransfer(kind) && startsAtCredit(words, record);
     if (isCredit) outcome.credit = state.accounts.find(words, record + W.creditAccountId);
     else outcome.debit = state.accounts.find(words, record + W.debitAccountId);
@@ -132,24 +136,17 @@ function settleHold(state: LedgerState, words: Uint32Array, row: number, decided
   const debit = accountOfSide(state, words, record, true, clearing);
   const credit = accountOfSide(state, words, record, false, clearing);
   const amount = record + W.amount;
-  const flags = words[record + W.codeAndFlags]! >>> 16;
-  const isPending = decided === CREATED && (flags & F.pending) !== 0;
+  const flags = flagsOf(words, record);
+  const isPending = decided === CREATED && hasAny(flags, F.pending);
   if (!isPending) {
     takeFromColumn(state, debit, HotWord.debitsPending, words, amount);
     takeFromColumn(state, credit, HotWord.creditsPending, words, amount);
   }
   if (decided !== CREATED) {
-    const closes = (flags & (isCredit ? F.closingCredit : F.closingDebit)) !== 0;
+    const closes = hasAny(flags, isCredit ? F.closingCredit : F.closingDebit);
     if (closes) setClosed(state, isCredit ? credit : debit, false);
-    bookMovement(
-      state,
-      words,
-      record,
-      debit,
-      credit,
-      rowKindOn(RowKind.release, clearing),
-      otherUnit,
-    );
+    const released = rowKindOn(RowKind.release, clearing);
+    bookMovement(state, words, record, debit, credit, released, otherUnit);
     return;
   }
   if (!isPending) {

@@ -1,31 +1,27 @@
-import { isNewTransfer, kindOf } from '../crossing-kind.ts';
+import { isMember, isNewTransfer, kindOf } from '../crossing-kind.ts';
+import { isPending, ledgerOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
-import { CrossingKind, OpenRowWord, RowKind, TransferFlag, TransferWord } from '../layout.ts';
+import { CrossingKind, OpenRowWord, RowKind, TransferWord } from '../layout.ts';
 import { balancesBoth, isImported, rowKindOn, startsAtCredit } from '../row-kind.ts';
-import { HotWord } from '../state/account-store.ts';
 import type { Channel } from '../state/channels.ts';
 import { DecidedWord } from '../state/channels.ts';
 import type { LedgerState } from '../state/state.ts';
-import { InternalStatus, TransferStatus } from '../status.ts';
+import { InternalStatus, isRefusal, TransferStatus } from '../status.ts';
 import { limitToBalance, markFailedIfTransient, OK } from '../transfers/amount-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
 import { existingTransferStatus, statusWithoutRow } from '../transfers/exists-rules.ts';
 import { importedFarStatus } from '../transfers/import-rules.ts';
-import {
-  addToColumn,
-  bookTransfer,
-  notePendingSide,
-  rowTime,
-  setClosed,
-} from '../transfers/posting.ts';
+import { applyToAccounts, bookTransfer, notePendingSide, rowTime } from '../transfers/posting.ts';
 import { statusOfSide } from '../transfers/side-rules.ts';
 import { statusOfMissing } from '../transfers/undecided.ts';
 import { followHome } from './follow-home.ts';
 import { recordDecision } from './record-decision.ts';
 
-const F = TransferFlag;
+const W = TransferWord;
+const S = TransferStatus;
+
 /** This is never written. */
 const NOTHING = new Uint32Array(4);
 
@@ -46,6 +42,9 @@ export function decide(
 ): number {
   const { outcome, time } = state;
   const { otherUnit } = channel;
+  invariant(!isMember(kind), 'a member of a chain is decided by itself');
+  invariant(sequence > 0, 'a crossing has no sequence');
+  invariant(!state.chain.open, 'a decision is final, but a chain could undo it');
   outcome.crossing(otherUnit, sequence);
   if (sequence <= channel.forgottenThrough) return InternalStatus.decision_forgotten;
   const earlier = channel.decided.find(sequence);
@@ -57,7 +56,7 @@ export function decide(
     ? outcomeOf(state, otherUnit, record, at, event)
     : followHome(state, otherUnit, kind, record, at, event);
   const status = found === InternalStatus.undecided ? InternalStatus.gives_way : found;
-  const isBooked = status === TransferStatus.created;
+  const isBooked = status === S.created;
   outcome.reset(isBooked ? state.lastRowLo : time.lo, isBooked ? state.lastRowHi : time.hi);
   outcome.crossing(otherUnit, sequence);
   // Nothing is decided yet: the home unit will ask again.
@@ -65,6 +64,9 @@ export function decide(
     state.untracedIndex = state.index;
     return status;
   }
+  const isGivenUp = status === InternalStatus.wrong_unit || status === InternalStatus.gives_way;
+  invariant(isBooked || isRefusal(status) || isGivenUp, 'a decision decides nothing');
+  invariant(isBooked || isNew, 'the far unit refuses what home has decided');
   markFailedIfTransient(state, status, record, at);
   if (isBooked) showOwn(state, record, at, isDebit);
   if (isBooked && isNew && balancesBoth(record, at)) outcome.amount = state.amount.slice();
@@ -84,7 +86,7 @@ function repeat(
   const { words } = channel.decided;
   const status = words[decidedAt + DecidedWord.status]!;
   state.outcome.takeTimestamp(words, decidedAt + DecidedWord.timestamp);
-  if (status !== TransferStatus.created) return status;
+  if (status !== S.created) return status;
   showOwn(state, record, at, isDebit);
   if (isDebit && balancesBoth(record, at)) {
     state.outcome.amount = channel.amounts.get(sequence) ?? NOTHING;
@@ -99,8 +101,8 @@ function showOwn(
   at: number,
   isDebit: boolean,
 ): void {
-  if (isDebit) outcome.debit = accounts.find(record, at + TransferWord.debitAccountId);
-  else outcome.credit = accounts.find(record, at + TransferWord.creditAccountId);
+  if (isDebit) outcome.debit = accounts.find(record, at + W.debitAccountId);
+  else outcome.credit = accounts.find(record, at + W.creditAccountId);
 }
 
 function outcomeOf(
@@ -110,7 +112,6 @@ function outcomeOf(
   at: number,
   event: number,
 ): number {
-  const W = TransferWord;
   const isDebit = startsAtCredit(record, at);
   const ownAt = at + (isDebit ? W.debitAccountId : W.creditAccountId);
   // The slot is another unit's by now: the home unit gives back what it reserved, and the client's
@@ -131,10 +132,8 @@ function outcomeOf(
   if (known !== IdStatus.none) return statusOfKnown(state, record, at);
   const own = state.accounts.find(record, ownAt);
   if (own === NO_ACCOUNT) return statusOfMissing(state, record, at, isDebit);
-  const ledger = record[at + W.ledger]!;
-  if (state.accounts.pageOf(own)[state.accounts.offsetOf(own) + HotWord.ledger] !== ledger) {
-    return TransferStatus.accounts_must_have_the_same_ledger;
-  }
+  const ledger = ledgerOf(record, at);
+  if (state.accounts.ledgerOf(own) !== ledger) return S.accounts_must_have_the_same_ledger;
   if (isImported(record, at)) {
     const [debit, credit] = isDebit ? [own, NO_ACCOUNT] : [NO_ACCOUNT, own];
     const imported = importedFarStatus(state, record, at, debit, credit);
@@ -143,7 +142,7 @@ function outcomeOf(
   const lo = record[at + W.timestamp]!;
   const hi = record[at + W.timestamp + 1]!;
   const isBoth = balancesBoth(record, at);
-  if (isBoth) limitToBalance(state, record, at, own, false);
+  if (isBoth) limitToBalance(state, record, at, own, NO_ACCOUNT);
   const [words, w] = isBoth ? [state.stored, 0] : [record, at];
   const side = isDebit ? 'credit' : 'debit';
   const chosen = chooseClearing(state, ledger, otherUnit, side, words, w + W.amount);
@@ -153,7 +152,7 @@ function outcomeOf(
   if (status !== OK) return status;
   const clearing = needChosen(state, chosen, ledger, otherUnit);
   bookSide(state, otherUnit, clearing, words, w, ids.hash, own, isDebit, 0);
-  return TransferStatus.created;
+  return S.created;
 }
 
 /**
@@ -171,22 +170,16 @@ export function bookSide(
   isDebit: boolean,
   kindFlags: number,
 ): void {
-  const flags = record[at + TransferWord.codeAndFlags]! >>> 16;
-  const isPending = (flags & F.pending) !== 0;
+  invariant(state.accounts.isClearing(clearing), 'a crossing is booked without a clearing account');
   const debit = isDebit ? own : clearing;
   const credit = isDebit ? clearing : own;
-  const amount = at + TransferWord.amount;
-  const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
-  addToColumn(state, debit, isPending ? debitsPending : debitsPosted, record, amount);
-  addToColumn(state, credit, isPending ? creditsPending : creditsPosted, record, amount);
-  if ((flags & (isDebit ? F.closingDebit : F.closingCredit)) !== 0) setClosed(state, own, true);
-  state.outcome.takeTimestamp(record, at + TransferWord.timestamp);
-  const leg =
-    rowKindOn(isDebit ? RowKind.debitSide : RowKind.creditSide, clearingAt(state, clearing)) |
-    kindFlags;
+  applyToAccounts(state, record, at, debit, credit);
+  state.outcome.takeTimestamp(record, at + W.timestamp);
+  const side = isDebit ? RowKind.debitSide : RowKind.creditSide;
+  const leg = rowKindOn(side, clearingAt(state, clearing)) | kindFlags;
   const time = rowTime(state, isImported(record, at));
   bookTransfer(state, record, at, hash, debit, credit, leg, otherUnit, time);
-  if (isPending) notePendingSide(state, record, at, isDebit);
+  if (isPending(record, at)) notePendingSide(state, record, at, isDebit);
 }
 
 /** The record is that of an open crossing. */
@@ -198,6 +191,6 @@ function statusOfKnown(state: LedgerState, record: Uint32Array, at: number): num
   const status = existingTransferStatus(record, at, state.ids.foundWords, state.ids.foundAt);
   // Giving back what was credited already would make money. An attempt that succeeded is answered
   // by `repeat`.
-  invariant(status !== TransferStatus.exists, 'a transfer crossed twice');
+  invariant(status !== S.exists, 'a transfer crossed twice');
   return status;
 }

@@ -1,8 +1,9 @@
 import { claimedWordOf } from '../crossing-kind.ts';
+import { isPost, ledgerOf } from '../fields.ts';
 import { NO_ACCOUNT } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
-import { CrossingKind, PendingState, RowKind, TransferFlag, TransferWord } from '../layout.ts';
+import { CrossingKind, PendingState, RowKind, TransferWord } from '../layout.ts';
 import { clearingOf, isImported, rowKindOf, rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
@@ -14,8 +15,6 @@ import { needClearing } from '../transfers/clearing.ts';
 import { release } from '../transfers/pending-sides.ts';
 import { addToColumn, bookMovement, noteResolved, rowTime } from '../transfers/posting.ts';
 import { isPinned } from '../transfers/undecided.ts';
-
-const POSTS = TransferFlag.postPendingTransfer << 16;
 
 /**
  * The home unit has posted or voided a pending transfer, or let it expire, and this far unit does
@@ -51,11 +50,11 @@ export function followHome(
   const priority = state.earmarks.count(credit, EarmarkWord.priority);
   if (priority !== 0 && priority === state.ticket) state.priorities.served.add(credit);
   const number = clearingOf(pending, p);
-  const clearing = needClearing(state, pending[p + TransferWord.ledger]!, homeUnit, number);
+  const clearing = needClearing(state, ledgerOf(pending, p), homeUnit, number);
   const isExpiry = kind === CrossingKind.expiry;
-  const isPost = !isExpiry && (record[at + TransferWord.codeAndFlags]! & POSTS) !== 0;
-  release(state, clearing, credit, pending, p, !isPost);
-  if (isPost) {
+  const posts = !isExpiry && isPost(record, at);
+  release(state, clearing, credit, pending, p, !posts);
+  if (posts) {
     addToColumn(state, clearing, HotWord.debitsPosted, record, at + TransferWord.amount);
     addToColumn(state, credit, HotWord.creditsPosted, record, at + TransferWord.amount);
   }
@@ -64,8 +63,8 @@ export function followHome(
   const leg = rowKindOn(isExpiry ? RowKind.creditSideExpiry : RowKind.creditSide, number);
   const time = rowTime(state, !isExpiry && isImported(record, at));
   ids.resolved.add(bookMovement(state, booked, b, clearing, credit, leg, homeUnit, time));
-  if (isPost) noteRemainder(state, pending, p);
-  const ended = isPost ? PendingState.posted : PendingState.voided;
+  if (posts) noteRemainder(state, pending, p);
+  const ended = posts ? PendingState.posted : PendingState.voided;
   noteResolved(state, pending, p, isExpiry ? PendingState.expired : ended);
   return CREATED;
 }

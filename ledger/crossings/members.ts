@@ -1,4 +1,5 @@
 import { hintsOf, kindOfItem, type SubBatch } from '../entry.ts';
+import { flagsOfItem, hasAny, isLinked, lowHalf, ticketOfItem } from '../fields.ts';
 import {
   CrossingKind,
   DECIDE_DOUBT_WORD,
@@ -10,14 +11,14 @@ import {
   RECORD_WORDS,
   SubBatchFlag,
   SubBatchKind,
-  TransferFlag,
   TransferWord,
 } from '../layout.ts';
 import { balances } from '../row-kind.ts';
 import { copy } from '../u128.ts';
 import { readSafeU64 } from '../words.ts';
 
-const LINKED = TransferFlag.linked << 16;
+export { isLinked };
+
 /** These flags pass from one unit to the next. The others are each unit's own. */
 const PASSED_ON = OpenFlag.doomed | OpenFlag.otherLedger | OpenFlag.guessed;
 const NO_AMOUNTS = new Uint32Array(0);
@@ -59,19 +60,15 @@ export function requestedMembers(
   const kind = isAccounts ? CrossingKind.account : CrossingKind.chain;
   const at = subBatch.bodyAt + first * RECORD_WORDS;
   const hints = hintsOf(subBatch);
-  const ticket = hints === 0 ? 0 : words[hints + HintWord.ticket]! & 0xffff;
+  const ticket = hints === 0 ? 0 : lowHalf(words[hints + HintWord.ticket]!);
   const doubt = hints === 0 ? 0 : words[hints + HintWord.doubt]!;
   const left = subBatch.count - first;
   const members = membersAt(kind, words, at, RECORD_WORDS, left, event + first, ticket, doubt);
   if (hints === 0) return members;
   const earlier = hints + HintWord.earlier + first;
   members.earlier.set(words.subarray(earlier, earlier + members.count));
-  takeAmounts(
-    subBatch,
-    words,
-    hints + HintWord.earlier + subBatch.count + first * 4,
-    members.amounts,
-  );
+  const amounts = hints + HintWord.earlier + subBatch.count + first * 4;
+  takeAmounts(subBatch, words, amounts, members.amounts);
   return members;
 }
 
@@ -91,11 +88,11 @@ export function askedMembers(
     DECIDE_ITEM_WORDS,
     subBatch.count - first,
     event + first,
-    words[item + DecideItemWord.kind]! >>> 16,
-    (subBatch.flags & SubBatchFlag.hints) === 0 ? 0 : words[subBatch.bodyAt + DECIDE_DOUBT_WORD]!,
+    ticketOfItem(words, item),
+    hasAny(subBatch.flags, SubBatchFlag.hints) ? words[subBatch.bodyAt + DECIDE_DOUBT_WORD]! : 0,
   );
   for (let i = 0, at = item; i < members.count; i += 1, at += DECIDE_ITEM_WORDS) {
-    members.flags[i] = (words[at + DecideItemWord.kind]! >>> 8) & PASSED_ON;
+    members.flags[i] = flagsOfItem(words, at) & PASSED_ON;
     members.earlier[i] = words[at + DecideItemWord.earlier]!;
   }
   const amounts = items + subBatch.count * DECIDE_ITEM_WORDS + first * 4;
@@ -106,10 +103,6 @@ export function askedMembers(
 /** Returns the sequence of a member that another unit has sent. */
 export function sequenceOf({ words, at, stride }: Members, member: number): number {
   return readSafeU64(words, at + member * stride - DecideItemWord.record + DecideItemWord.sequence);
-}
-
-export function isLinked(words: Uint32Array, at: number): boolean {
-  return (words[at + TransferWord.codeAndFlags]! & LINKED) !== 0;
 }
 
 /** The chain ends with the first of `countMax` records that isn't linked. */
@@ -149,5 +142,5 @@ function membersAt(
 }
 
 function takeAmounts({ flags }: SubBatch, words: Uint32Array, at: number, into: Uint32Array): void {
-  if ((flags & SubBatchFlag.amounts) !== 0) into.set(words.subarray(at, at + into.length));
+  if (hasAny(flags, SubBatchFlag.amounts)) into.set(words.subarray(at, at + into.length));
 }

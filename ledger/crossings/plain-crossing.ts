@@ -3,7 +3,10 @@
  * overflow nothing, between two ordinary accounts. Nearly all crossings are of this kind. Each
  * function either does exactly what the general path would, or does nothing and returns false.
  */
+
 import { BLOCKED } from '../block.ts';
+import { hasOpenFlag, kindOf } from '../crossing-kind.ts';
+import { hasFlag, timeoutOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import {
@@ -13,11 +16,12 @@ import {
   OpenRowWord,
   RowKind,
   RowKindFlag,
+  TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { NOTED } from '../note.ts';
 import { rowKindOn } from '../row-kind.ts';
-import { HotWord } from '../state/account-store.ts';
+import { mayBeInAnyUnit } from '../spread.ts';
+import { accountHas, HotWord } from '../state/account-store.ts';
 import type { Channel } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import { mayOpen, openCrossing } from '../state/open-crossing.ts';
@@ -32,12 +36,9 @@ import { copy, isZero } from '../u128.ts';
 
 const W = TransferWord;
 const E = EarmarkWord;
-const CLOSED_OR_BLOCKED = (AccountFlag.closed | BLOCKED) << 16;
+const CLOSED_OR_BLOCKED = AccountFlag.closed | BLOCKED;
 /** These are all flags of a transfer that change what it does. */
-const SPECIAL = ~(NOTED | 0xffff);
-const FOLLOWS = OpenFlag.follows << 16;
-/** The ids of clearing and spread accounts have this in their highest word. */
-const SPECIAL_ID = 0xffff_ffff;
+const SPECIAL = ~TransferFlag.noted;
 
 /** Opens the crossing of an event whose credit account is not here. `hash` is that of its id. */
 export function openIfPlain(
@@ -88,7 +89,7 @@ export function decideIfPlain(
 ): boolean {
   const { accounts, ids, outcome, time } = state;
   if (!state.isSerializable || credit < 0) return false;
-  if (((words[at + W.codeAndFlags]! & SPECIAL) | words[at + W.timeout]!) !== 0) return false;
+  if (hasFlag(words, at, SPECIAL) || timeoutOf(words, at) !== 0) return false;
   if (sequence <= channel.forgottenThrough || channel.decided.find(sequence) >= 0) return false;
   const clearing = plainClearing(state, channel, words, at, credit);
   if (clearing === NO_ACCOUNT) return false;
@@ -104,17 +105,8 @@ export function decideIfPlain(
   addToColumn(state, clearing, HotWord.debitsPosted, words, amount);
   addToColumn(state, credit, HotWord.creditsPosted, words, amount);
   outcome.takeTimestamp(words, at + W.timestamp);
-  bookRow(
-    state,
-    ids.addRow(hash),
-    words,
-    at,
-    clearing,
-    credit,
-    RowKind.creditSide,
-    channel.otherUnit,
-    time,
-  );
+  const serial = ids.addRow(hash);
+  bookRow(state, serial, words, at, clearing, credit, RowKind.creditSide, channel.otherUnit, time);
   outcome.reset(time.lo, time.hi);
   outcome.crossing(channel.otherUnit, sequence);
   outcome.credit = credit;
@@ -137,8 +129,8 @@ export function completeIfPlain(
   const words = pool.pageOf(place);
   const row = pool.offsetOf(place);
   const record = row + OpenRowWord.record;
-  if ((words[row + OpenRowWord.kindAndFlags]! & ~FOLLOWS) !== CrossingKind.earmarked) return false;
-  if ((words[record + W.codeAndFlags]! & SPECIAL) !== 0) return false;
+  if (kindOf(words, row) !== CrossingKind.earmarked) return false;
+  if (hasOpenFlag(words, row, ~OpenFlag.follows) || hasFlag(words, record, SPECIAL)) return false;
 
   const debit = pool.accountOf(place, true);
   const clearing = pool.accountOf(place, false);
@@ -173,9 +165,9 @@ function plainClearing(
   const row = accounts.offsetOf(own);
   const isOrdinary =
     page[row + HotWord.ledger] === ledger &&
-    (page[row + HotWord.codeAndFlags]! & CLOSED_OR_BLOCKED) === 0 &&
-    words[at + W.debitAccountId + 3] !== SPECIAL_ID &&
-    words[at + W.creditAccountId + 3] !== SPECIAL_ID;
+    !accountHas(page, row, CLOSED_OR_BLOCKED) &&
+    !mayBeInAnyUnit(words, at + W.debitAccountId) &&
+    !mayBeInAnyUnit(words, at + W.creditAccountId);
   if (!isOrdinary) return NO_ACCOUNT;
   if (channel.clearing < 0 || accounts.wordOf(channel.clearing, HotWord.ledger) !== ledger) {
     channel.clearing = findClearing(state, ledger, channel.otherUnit, 0);

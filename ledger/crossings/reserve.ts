@@ -26,7 +26,10 @@
  * Rules before RuleVersion.serializable reserved most amounts by a `reservation` row instead, and counted
  * every open crossing as spent. Old logs are still applied so.
  */
+
+import { hasFlag, ledgerOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
+import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
   OpenFlag,
@@ -36,7 +39,14 @@ import {
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { isEarmarked, isImported, rowKindOn, startsAtCredit } from '../row-kind.ts';
+import {
+  balances,
+  isEarmarked,
+  isImported,
+  resolves,
+  rowKindOn,
+  startsAtCredit,
+} from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { mayOpen, openCrossing } from '../state/open-crossing.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -59,27 +69,30 @@ export function reserve(
   state: LedgerState,
   event: Uint32Array,
   eventAt: number,
-  flags: number,
   own: AccountHandle,
   otherUnit: number,
 ): number {
+  invariant(own !== NO_ACCOUNT, 'a crossing starts without an account in this unit');
+  invariant(otherUnit !== state.unit, 'a crossing leads to its own unit');
+  invariant(!state.chain.open, 'a crossing opens where a chain could not undo it');
+  invariant(!resolves(event, eventAt), 'a post or void crosses as a new transfer');
   if (isEarmarked(event, eventAt) && state.ruleVersion < RuleVersion.common) {
     return InternalStatus.not_across_units;
   }
   if (!mayOpen(state, otherUnit)) return InternalStatus.in_flight;
   state.prepares = true;
   const isCredit = startsAtCredit(event, eventAt);
-  const isBalancing = (flags & (F.balancingDebit | F.balancingCredit)) !== 0;
-  if (isBalancing) limitToBalance(state, event, eventAt, own, isCredit);
+  const [ownDebit, ownCredit] = isCredit ? [NO_ACCOUNT, own] : [own, NO_ACCOUNT];
+  const isBalancing = balances(event, eventAt);
+  if (isBalancing) limitToBalance(state, event, eventAt, ownDebit, ownCredit);
   const words = isBalancing ? state.stored : event;
   const at = isBalancing ? 0 : eventAt;
-  const ledger = words[at + TransferWord.ledger]!;
-  if (state.accounts.pageOf(own)[state.accounts.offsetOf(own) + HotWord.ledger] !== ledger) {
+  const ledger = ledgerOf(words, at);
+  if (state.accounts.ledgerOf(own) !== ledger) {
     return TransferStatus.transfer_must_have_the_same_ledger_as_accounts;
   }
   if (isImported(words, at)) {
-    const [debit, credit] = isCredit ? [NO_ACCOUNT, own] : [own, NO_ACCOUNT];
-    const imported = importedTransferStatus(state, words, at, debit, credit);
+    const imported = importedTransferStatus(state, words, at, ownDebit, ownCredit);
     if (imported !== OK) return imported;
   }
   const amount = at + TransferWord.amount;
@@ -106,16 +119,9 @@ export function reserve(
   }
   addToColumn(state, debit, HotWord.debitsPending, words, amount);
   addToColumn(state, credit, HotWord.creditsPending, words, amount);
-  if ((flags & (isCredit ? F.closingCredit : F.closingDebit)) !== 0) setClosed(state, own, true);
-  bookMovement(
-    state,
-    words,
-    at,
-    debit,
-    credit,
-    rowKindOn(RowKind.reservation, clearing),
-    otherUnit,
-  );
+  if (hasFlag(words, at, isCredit ? F.closingCredit : F.closingDebit)) setClosed(state, own, true);
+  const reservation = rowKindOn(RowKind.reservation, clearing);
+  bookMovement(state, words, at, debit, credit, reservation, otherUnit);
   if (isBalancing && !equal(words, amount, event, eventAt + TransferWord.amount)) {
     noteRequested(state, event, eventAt + TransferWord.amount);
   }

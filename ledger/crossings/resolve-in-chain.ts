@@ -1,3 +1,4 @@
+import { flagsOf, timeoutOf } from '../fields.ts';
 import type { OpenPlace } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
@@ -36,6 +37,7 @@ export function tryResolve(
   at: number,
   event: number,
 ): number {
+  invariant(state.chain.open, 'a post or void is tried where it cannot be undone');
   const { ids } = state;
   const known = ids.locatePending(words, at + W.pendingId, event);
   if (known === IdStatus.open) return InternalStatus.in_flight;
@@ -44,7 +46,7 @@ export function tryResolve(
   const pending = ids.foundWords;
   const p = ids.foundAt;
   if (state.resolving.has(pending, p + W.id)) return InternalStatus.in_flight;
-  const flags = words[at + W.codeAndFlags]! >>> 16;
+  const flags = flagsOf(words, at);
   const status = statusOfResolution(state, words, at, flags, pending, p);
   if (status !== OK) return status;
   bookResolution(state, words, at, ids.hashOf(words, at + W.id), pending, p, RowKindFlag.chained);
@@ -63,6 +65,8 @@ export function openResolution(
 ): number {
   const { foundWords: pending, foundAt: p } = state.ids;
   const { stored } = state;
+  invariant(rowKindOf(pending, p) === RowKind.debitSide, 'a resolution starts away from home');
+  invariant(!state.chain.open, 'a crossing opens where a chain could not undo it');
   const farUnit = otherUnitOf(pending, p);
   if (!mayOpen(state, farUnit)) return InternalStatus.in_flight;
   copyRecord(words, at, stored, 0);
@@ -89,10 +93,8 @@ export function describeResolution(
   const row = channels.pool.offsetOf(place);
   const record = row + OpenRowWord.record;
   const known = ids.locatePending(page, record + W.pendingId, event);
-  invariant(
-    known === IdStatus.row || known === IdStatus.open,
-    'a chain ends what was never pending',
-  );
+  const isFound = known === IdStatus.row || known === IdStatus.open;
+  invariant(isFound, 'a chain ends what was never pending');
   copy(ids.foundWords, ids.foundAt + W.amount, page, row + OpenRowWord.released);
   page[record + W.ledger] = ids.foundWords[ids.foundAt + W.ledger]!;
 }
@@ -114,7 +116,7 @@ export function settleResolution(
   }
   const pending = ids.foundWords;
   const p = ids.foundAt;
-  const timeout = pending[p + W.timeout]!;
+  const timeout = timeoutOf(pending, p);
   if (timeout !== 0 && rowKindOf(pending, p) !== RowKind.creditSide) {
     const [made, key] = [p + W.timestamp, p + TransferRowWord.rowTimestamp];
     deadline.set(pending[made]!, pending[made + 1]!, timeout);

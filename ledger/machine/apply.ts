@@ -5,6 +5,7 @@ import { decide } from '../crossings/decide.ts';
 import { askedMembers, requestedMembers } from '../crossings/members.ts';
 import { completeIfPlain, decideIfPlain, openIfPlain } from '../crossings/plain-crossing.ts';
 import { type Entry, hintsOf, kindOfItem, type SubBatch, slotsAt } from '../entry.ts';
+import { hasAny, isLinked, lowHalf, ticketOfItem } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import { Horizon } from '../horizon.ts';
 import { invariant } from '../invariant.ts';
@@ -24,7 +25,6 @@ import {
   SubBatchFlag,
   SubBatchKind,
   TransferFlag,
-  TransferWord,
 } from '../layout.ts';
 import { ERASURE_WORDS } from '../note.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
@@ -32,6 +32,7 @@ import { noteRules, noteSlots, takeKey } from '../state/events.ts';
 import { LOOK_AHEAD_EVENTS } from '../state/look-ahead.ts';
 import { eraseNote, storeNotes } from '../state/notes.ts';
 import type { ResultWriter } from '../state/results.ts';
+import { sealThrough } from '../state/sealing.ts';
 import type { LedgerState } from '../state/state.ts';
 import {
   CREATED,
@@ -47,12 +48,6 @@ import { readSafeU64 } from '../words.ts';
 import { decideChain, prepareChain } from './chain-over-units.ts';
 import { createTransfer } from './create-transfers.ts';
 
-/**
- * Account and transfer records have this word in the same place, with the same bit for `linked`.
- */
-const CODE_AND_FLAGS = TransferWord.codeAndFlags;
-const LINKED = TransferFlag.linked << 16;
-
 /** Applies all sub-batches of an entry in order, each event at its own timestamp. */
 export function applyEntry(
   state: LedgerState,
@@ -67,16 +62,20 @@ export function applyEntry(
   let event = 0;
   for (const subBatch of entry.subBatches) {
     const { kind, count, flags } = subBatch;
-    results.beginSubBatch(kind, count, (flags & SubBatchFlag.balances) !== 0);
+    results.beginSubBatch(kind, count, hasAny(flags, SubBatchFlag.balances));
     state.ticket = 0;
     state.earlier = 0;
-    state.notedFlag = (flags & SubBatchFlag.notes) === 0 ? 0 : TransferFlag.noted;
-    state.isMemoryFull = (flags & SubBatchFlag.memoryFull) !== 0;
+    state.notedFlag = hasAny(flags, SubBatchFlag.notes) ? TransferFlag.noted : 0;
+    state.isMemoryFull = hasAny(flags, SubBatchFlag.memoryFull);
     applySubBatch(state, subBatch, payload, event, results);
+    invariant(results.count === count, 'the events did not get one result each');
+    invariant(!state.chain.open, 'a chain outlives its sub-batch');
     state.deferred.clear();
     event += count;
   }
-  state.priorities.endEntry(state);
+  const endLo = (entry.timestampLo + entry.eventCount) | 0;
+  invariant(state.time.lo === endLo, 'the events did not take one timestamp each');
+  state.priorities.endEntry(state.earmarks);
 }
 
 function applySubBatch(
@@ -92,7 +91,7 @@ function applySubBatch(
       break;
     case SubBatchKind.createAccounts:
     case SubBatchKind.createTransfers:
-      if ((subBatch.flags & SubBatchFlag.overUnits) !== 0) {
+      if (hasAny(subBatch.flags, SubBatchFlag.overUnits)) {
         prepareAll(state, subBatch, words, event, results);
       } else createAll(state, subBatch, words, event, results);
       if (state.notedFlag !== 0) storeNotes(state, subBatch, words, results);
@@ -111,7 +110,7 @@ function applySubBatch(
       break;
     case SubBatchKind.seal:
       beginEvent(state);
-      state.seals.reach(words[subBatch.bodyAt]!, state);
+      sealThrough(state, words[subBatch.bodyAt]!);
       endEvent(state, CREATED, results);
       break;
     case SubBatchKind.keys:
@@ -124,7 +123,8 @@ function applySubBatch(
     case SubBatchKind.priorities:
       for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += PRIORITY_ITEM_WORDS) {
         beginEvent(state);
-        state.priorities.give(state, words[at]! as AccountHandle, words[at + 1]!);
+        const handle = words[at]! as AccountHandle;
+        state.priorities.give(state.accounts, state.earmarks, handle, words[at + 1]!);
         endEvent(state, CREATED, results);
       }
       break;
@@ -146,11 +146,8 @@ function raiseRules(state: LedgerState, ruleVersion: number): void {
 }
 
 function compare({ comparison }: LedgerState, words: Uint32Array, at: number): void {
-  comparison.compare({
-    index: readSafeU64(words, at),
-    a: words[at + 2]! | 0,
-    b: words[at + 3]! | 0,
-  });
+  const index = readSafeU64(words, at);
+  comparison.compare({ index, a: words[at + 2]! | 0, b: words[at + 3]! | 0 });
 }
 
 /** Two leaders may bring the same horizon, or an outdated one, which changes nothing. */
@@ -179,26 +176,27 @@ function createAll(
 ): void {
   const { kind, count, flags, bodyAt } = subBatch;
   const { chain, deferred, lookAhead, time } = state;
+  invariant(!chain.open && deferred.isEmpty, 'a request inherits the work of another');
   const hintsAt = hintsOf(subBatch);
   let chainAt = bodyAt;
   let isDeferred = false;
-  if (hintsAt !== 0) state.ticket = words[hintsAt + HintWord.ticket]! & 0xffff;
+  if (hintsAt !== 0) state.ticket = lowHalf(words[hintsAt + HintWord.ticket]!);
   const isTransfers = kind === SubBatchKind.createTransfers;
   state.batchTime.set(time.lo, time.hi);
-  state.isImport = (flags & SubBatchFlag.imported) !== 0;
-  state.isParts = (flags & SubBatchFlag.parts) !== 0;
+  state.isImport = hasAny(flags, SubBatchFlag.imported);
+  state.isParts = hasAny(flags, SubBatchFlag.parts);
   if (state.isParts) state.untracedIndex = state.index;
-  state.wantsBalances = (flags & SubBatchFlag.balances) !== 0;
+  state.wantsBalances = hasAny(flags, SubBatchFlag.balances);
   for (let i = 0, at = bodyAt; i < count; i += 1, at += RECORD_WORDS) {
     const inBlock = i % LOOK_AHEAD_EVENTS;
     if (isTransfers && inBlock === 0)
       lookAhead.fill(state, words, at, Math.min(LOOK_AHEAD_EVENTS, count - i), RECORD_WORDS);
     beginEvent(state);
-    const isLinked = (words[at + CODE_AND_FLAGS]! & LINKED) !== 0;
+    const linked = isLinked(words, at);
     if (!chain.open) chainAt = at;
-    if (isLinked && !chain.open) chain.begin(state, results);
+    if (linked && !chain.open) chain.begin(state, results);
     let status = OK;
-    if (isLinked && i === count - 1) status = LINKED_EVENT_CHAIN_OPEN;
+    if (linked && i === count - 1) status = LINKED_EVENT_CHAIN_OPEN;
     else if (chain.broken) status = LINKED_EVENT_FAILED;
     else if (isTransfers) {
       const event = firstEvent + i;
@@ -224,7 +222,7 @@ function createAll(
       isDeferred ||= isTransfers && state.isSerializable && isRepeated(status);
     }
     endEvent(state, status, results);
-    if (isLinked && i < count - 1) continue;
+    if (linked && i < count - 1) continue;
     if (chain.open) chain.end();
     for (; isDeferred && chainAt <= at; chainAt += RECORD_WORDS) {
       deferred.add(state, words, chainAt);
@@ -241,7 +239,7 @@ function prepareAll(
   event: number,
   results: ResultWriter,
 ): void {
-  state.isImport = (subBatch.flags & SubBatchFlag.imported) !== 0;
+  state.isImport = hasAny(subBatch.flags, SubBatchFlag.imported);
   for (let i = 0; i < subBatch.count; ) {
     const members = requestedMembers(subBatch, words, i, event);
     prepareChain(state, members, null, results);
@@ -259,7 +257,7 @@ function decideAll(
   const { bodyAt, count, unit } = subBatch;
   invariant(unit !== state.unit, 'a unit decides its own crossing');
   const channel = state.channels.get(unit);
-  state.seals.reach(words[bodyAt + DECIDE_EPOCH_WORD]!, state);
+  sealThrough(state, words[bodyAt + DECIDE_EPOCH_WORD]!);
   state.channels.forgetThrough(channel, readSafeU64(words, bodyAt));
   const { lookAhead } = state;
   for (let i = 0, block = -LOOK_AHEAD_EVENTS; i < count; i += 1) {
@@ -278,7 +276,7 @@ function decideAll(
       lookAhead.fill(state, words, record, ahead, DECIDE_ITEM_WORDS);
     }
     beginEvent(state);
-    state.ticket = words[at + DecideItemWord.kind]! >>> 16;
+    state.ticket = ticketOfItem(words, at);
     state.earlier = words[at + DecideItemWord.earlier]! | 0;
     const sequence = readSafeU64(words, at + DecideItemWord.sequence);
     const credit = lookAhead.handles[2 * (i - block) + 1]! as AccountHandle;
@@ -307,8 +305,8 @@ function completeAll(
   for (let i = 0, at = bodyAt + COMPLETE_EPOCH_WORD; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
     epoch = Math.max(epoch, words[at]!);
   }
-  state.seals.reach(epoch, state);
-  const tellsAmounts = (flags & SubBatchFlag.amounts) !== 0;
+  sealThrough(state, epoch);
+  const tellsAmounts = hasAny(flags, SubBatchFlag.amounts);
   const amountsAt = bodyAt + count * COMPLETE_ITEM_WORDS;
   for (let i = 0, at = bodyAt; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
     if (i % LOOK_AHEAD_EVENTS === 0) {

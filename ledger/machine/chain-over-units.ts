@@ -6,6 +6,7 @@ import { type Members, sequenceOf } from '../crossings/members.ts';
 import { recordDecision } from '../crossings/record-decision.ts';
 import { describeResolution } from '../crossings/resolve-in-chain.ts';
 import { doubtedMember, doubtedStatus, isDoubt } from '../doubt.ts';
+import { clearFlags, hasAny } from '../fields.ts';
 import type { OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -18,7 +19,6 @@ import {
   TransferWord,
 } from '../layout.ts';
 import { balances, resolves } from '../row-kind.ts';
-import { HotWord } from '../state/account-store.ts';
 import { type Channel, DecidedWord } from '../state/channels.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
 import { openCrossing } from '../state/open-crossing.ts';
@@ -34,7 +34,7 @@ import {
 import { markFailedIfTransient } from '../transfers/amount-rules.ts';
 import { earmark } from '../transfers/earmark.ts';
 import { copy } from '../u128.ts';
-import { readSafeU64, writeSafeU64 } from '../words.ts';
+import { copyU64, readSafeU64, writeSafeU64 } from '../words.ts';
 import { type Failure, tryChain } from './try-chain.ts';
 
 const W = TransferWord;
@@ -57,6 +57,7 @@ export function prepareChain(
   const { lo, hi } = time;
   const { kind, words, count } = members;
   const next = nextUnit(state, members);
+  invariant(next !== state.unit, 'the route of a chain stays in its unit');
   state.ticket = members.ticket;
   chain.begin(state, results);
   const failure = tryChain(state, members, asking === null, next);
@@ -94,13 +95,8 @@ function tellGuess(state: LedgerState, members: Members, member: number, failure
   const learns = status === InternalStatus.amount_differs || status === InternalStatus.refusal_gone;
   if (!learns && !isDoubt(status)) return;
   // The result has the timestamp of the transfer that exists.
-  if (
-    member === failure.member &&
-    isDoubt(status) &&
-    doubtedStatus(status) === TransferStatus.exists
-  ) {
-    return;
-  }
+  const exists = isDoubt(status) && doubtedStatus(status) === TransferStatus.exists;
+  if (exists && member === failure.member) return;
   if (!balances(members.words, members.at + member * members.stride)) return;
   state.outcome.amount = members.amounts.subarray(member * 4, member * 4 + 4);
 }
@@ -185,8 +181,7 @@ function openMember(
   const record = row + OpenRowWord.record;
   page[row + OPEN_ROW_WORDS + HintWord.doubt] = doubt;
   if (asking !== null) {
-    page[record + W.timestamp] = words[at + W.timestamp]!;
-    page[record + W.timestamp + 1] = words[at + W.timestamp + 1]!;
+    copyU64(words, at + W.timestamp, page, record + W.timestamp);
     page[row + OpenRowWord.askedBy] = asking.otherUnit;
     writeSafeU64(page, row + OpenRowWord.askedSequence, sequenceOf(members, member));
     state.channels.decideLater(asking, sequenceOf(members, member), place);
@@ -196,17 +191,17 @@ function openMember(
     return InternalStatus.crossing_opened;
   }
   // A chain that the client has left open must still end for the next unit.
-  if (member === members.count - 1) page[record + W.codeAndFlags]! &= ~(TransferFlag.linked << 16);
+  if (member === members.count - 1) clearFlags(page, record, TransferFlag.linked);
   if (balances(words, at)) {
     copy(members.amounts, member * 4, page, record + W.amount);
     copy(members.requested, member * 4, page, row + OpenRowWord.requested);
   }
-  const isHere = touches(state, words, at) && !(flags & OpenFlag.noMoney);
+  const isHere = touches(state, words, at) && !hasAny(flags, OpenFlag.noMoney);
   if (isHere && resolves(words, at)) describeResolution(state, place, members.event + member);
-  if (isHere && (flags & OpenFlag.otherLedger) !== 0) {
+  if (isHere && hasAny(flags, OpenFlag.otherLedger)) {
     const isDebit = state.debitUnitOf(words, at) === state.unit;
     const own = state.accounts.find(words, at + (isDebit ? W.debitAccountId : W.creditAccountId));
-    page[record + W.ledger] = state.accounts.wordOf(own, HotWord.ledger);
+    page[record + W.ledger] = state.accounts.ledgerOf(own);
   }
   earmark(state, place);
   return InternalStatus.crossing_opened;

@@ -1,12 +1,13 @@
 import { reserve } from '../crossings/reserve.ts';
 import { openResolution } from '../crossings/resolve-in-chain.ts';
 import { doubtStatus } from '../doubt.ts';
+import { flagsOf, hasAny, RESOLVING } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
 import { RowKind, TransferFlag, TransferWord } from '../layout.ts';
 import { resolvesPending, rowKindOf } from '../row-kind.ts';
-import { creditHome, debitHome } from '../spread.ts';
+import { creditHome, debitHome, mayBeInAnyUnit } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
 import { InternalStatus, isRefusal, TransferStatus } from '../status.ts';
 import { OK } from '../transfers/amount-rules.ts';
@@ -22,8 +23,8 @@ import { resolvePending } from '../transfers/resolve-pending.ts';
 import { statusOfMissing } from '../transfers/undecided.ts';
 import { isZero } from '../u128.ts';
 
+const W = TransferWord;
 const F = TransferFlag;
-const RESOLVES = F.postPendingTransfer | F.voidPendingTransfer;
 
 /**
  * Applies one event of create_transfers, and returns its status. `event` is its number in the
@@ -39,20 +40,23 @@ export function createTransfer(
   credit: AccountHandle,
   hash: number,
 ): number {
-  const flags = words[at + TransferWord.codeAndFlags]! >>> 16;
+  const { accounts } = state;
+  invariant(!state.chain.broken, 'a transfer is applied in a chain that has failed');
+  invariant(debit < accounts.count && credit < accounts.count, 'a prefetched account is gone');
+  const flags = flagsOf(words, at);
   // A debit account that is here has its slot here. Clearing and spread accounts are the exception:
   // every unit has some.
   const mayBeOthers =
     debit === NO_ACCOUNT ||
-    words[at + TransferWord.debitAccountId + 3] === 0xffff_ffff ||
-    (flags & F.balancingCredit) !== 0;
+    mayBeInAnyUnit(words, at + W.debitAccountId) ||
+    hasAny(flags, F.balancingCredit);
   if (mayBeOthers && !ownsStart(state, words, at, flags)) return InternalStatus.wrong_unit;
   if (state.deferred.sharesId(words, at)) return InternalStatus.in_flight;
   const early = statusOfHead(state, words, at, flags);
   if (early !== OK) return early;
-  const known = state.ids.locate(hash, words, at + TransferWord.id, event, state.ruleVersion);
+  const known = state.ids.locate(hash, words, at + W.id, event, state.ruleVersion);
   if (known !== IdStatus.none) return statusOfKnown(state, known, words, at, flags, event);
-  if ((flags & RESOLVES) !== 0) {
+  if (hasAny(flags, RESOLVING)) {
     const status = resolvePending(state, words, at, flags, event);
     if (status === OK) return openResolution(state, words, at, event);
     const isMissing = status === TransferStatus.pending_transfer_not_found;
@@ -68,7 +72,7 @@ export function createTransfer(
   if (debit === NO_ACCOUNT || credit === NO_ACCOUNT) {
     return withoutAccount(state, words, at, flags, debit, credit);
   }
-  return bookHere(state, words, at, flags, debit, credit);
+  return bookHere(state, words, at, debit, credit);
 }
 
 /**
@@ -80,15 +84,15 @@ export function createTransfer(
 function ownsStart(state: LedgerState, words: Uint32Array, at: number, flags: number): boolean {
   const debit = debitHome(words, at);
   if (state.chain.open) return isNobodys(words, debit) || state.owns(words, debit);
-  if ((flags & RESOLVES) !== 0) return isZero(words, debit) || state.owns(words, debit);
-  const isCredit = (flags & F.balancingCredit) !== 0;
+  if (hasAny(flags, RESOLVING)) return isZero(words, debit) || state.owns(words, debit);
+  const isCredit = hasAny(flags, F.balancingCredit);
   return state.owns(words, isCredit ? creditHome(words, at) : debit);
 }
 
 /** Another unit may have got the pending transfer of this post or void since the gateway looked. */
 function mayBeElsewhere(state: LedgerState, words: Uint32Array, at: number): boolean {
   if (state.chain.open || !state.isSerializable || state.isImport) return false;
-  const namesHome = !isZero(words, at + TransferWord.debitAccountId);
+  const namesHome = !isZero(words, at + W.debitAccountId);
   return !namesHome && state.slots!.some((owner) => owner !== state.unit);
 }
 
@@ -101,6 +105,7 @@ function withoutAccount(
   debit: AccountHandle,
   credit: AccountHandle,
 ): number {
+  invariant(debit === NO_ACCOUNT || credit === NO_ACCOUNT, 'a local transfer is to cross');
   const { unit } = state;
   const debitOwner = state.debitUnitOf(words, at);
   const creditOwner = state.creditUnitOf(words, at);
@@ -112,12 +117,12 @@ function withoutAccount(
   if (state.chain.open) return InternalStatus.not_across_units;
   let status: number;
   if (isMissing) status = statusOfMissing(state, words, at, false);
-  else if ((flags & F.balancingCredit) === 0) {
-    status = reserve(state, words, at, flags, debit, creditOwner);
+  else if (!hasAny(flags, F.balancingCredit)) {
+    status = reserve(state, words, at, debit, creditOwner);
   }
   // The event's gateway knew other slots.
   else if (credit === NO_ACCOUNT) status = InternalStatus.wrong_unit;
-  else status = reserve(state, words, at, flags, credit, debitOwner);
+  else status = reserve(state, words, at, credit, debitOwner);
   // The other unit may have a reason that comes first.
   const isDoubted = isRefusal(status) && state.isSerializable && !state.isImport;
   return isDoubted ? doubtStatus(unit, status) : status;
@@ -138,14 +143,13 @@ function statusOfKnown(
   const stored = ids.foundWords;
   const storedAt = ids.foundAt;
   if (isUntold(state, stored, storedAt)) return InternalStatus.in_flight;
-  const status =
-    (flags & RESOLVES) === 0
-      ? existingTransferStatus(words, at, stored, storedAt)
-      : statusOfKnownResolution(state, words, at, stored, storedAt, event);
+  const status = hasAny(flags, RESOLVING)
+    ? statusOfKnownResolution(state, words, at, stored, storedAt, event)
+    : existingTransferStatus(words, at, stored, storedAt);
   if (status === TransferStatus.exists) {
-    outcome.takeTimestamp(stored, storedAt + TransferWord.timestamp);
-    outcome.debit = accounts.find(stored, storedAt + TransferWord.debitAccountId);
-    outcome.credit = accounts.find(stored, storedAt + TransferWord.creditAccountId);
+    outcome.takeTimestamp(stored, storedAt + W.timestamp);
+    outcome.debit = accounts.find(stored, storedAt + W.debitAccountId);
+    outcome.credit = accounts.find(stored, storedAt + W.creditAccountId);
   }
   return status;
 }
@@ -153,7 +157,7 @@ function statusOfKnown(
 /** The far unit of the pending transfer may not have followed this post or void yet. */
 function isUntold({ resolving }: LedgerState, stored: Uint32Array, at: number): boolean {
   if (rowKindOf(stored, at) !== RowKind.debitSide || !resolvesPending(stored, at)) return false;
-  return resolving.has(stored, at + TransferWord.pendingId);
+  return resolving.has(stored, at + W.pendingId);
 }
 
 function statusOfKnownResolution(
@@ -167,7 +171,7 @@ function statusOfKnownResolution(
   const head = existingHeadStatus(words, at, stored, storedAt);
   if (head !== TransferStatus.exists) return head;
   const { ids } = state;
-  const pending = ids.locateResolved(words, at + TransferWord.pendingId, event, stored, storedAt);
+  const pending = ids.locateResolved(words, at + W.pendingId, event, stored, storedAt);
   if (pending === IdStatus.archived) return TransferStatus.exists_archived;
   invariant(pending === IdStatus.row, 'a booked post or void has lost its pending transfer');
   return existingResolutionStatus(words, at, stored, storedAt, ids.foundWords, ids.foundAt);

@@ -36,6 +36,7 @@ import { WriteBack } from '../books/write-back.ts';
 import type { Mark } from '../comparison.ts';
 import { Digest } from '../digest.ts';
 import { type Entry, readEntry } from '../entry.ts';
+import { lowHalf } from '../fields.ts';
 import type { AccountHandle, OpenPlace } from '../handle.ts';
 import type { Horizon } from '../horizon.ts';
 import { IdStatus } from '../ids/id-status.ts';
@@ -43,13 +44,13 @@ import type { LookUpResult, Missing } from '../ids/look-up.ts';
 import type { OpenPool } from '../ids/open-pool.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
-import { PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
+import { EntryWord, PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import { type ChannelsView, type CrossingRows, finishedThrough } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import type { PriorityNews } from '../state/priorities.ts';
 import { type Results, ResultWriter } from '../state/results.ts';
-import { peekSeal } from '../state/seals.ts';
+import { peekSeal } from '../state/sealing.ts';
 import { LedgerState, type MachineOptions } from '../state/state.ts';
 import { readU64, writeSafeU64 } from '../words.ts';
 import type { BooksImage, WriteBatch } from '../write-batch.ts';
@@ -193,7 +194,7 @@ export class Machine {
     this.#readPayload = null;
     this.#readEntry = null;
     this.#advance(index, term);
-    const first = (BigInt(entry.timestampHi) << 32n) | BigInt(entry.timestampLo);
+    const first = readU64(payload, EntryWord.timestamp);
     if (first <= this.#lastTimestamp) {
       throw new InvariantError(`entry ${index} goes back from ${this.#lastTimestamp} to ${first}`);
     }
@@ -232,7 +233,7 @@ export class Machine {
   }
 
   ledgerOf(handle: number): number {
-    return this.#state.accounts.wordOf(handle as AccountHandle, HotWord.ledger);
+    return this.#state.accounts.ledgerOf(handle as AccountHandle);
   }
 
   /** Returns the handles of a ledger's accounts, ascending. They are good until the next apply. */
@@ -241,7 +242,7 @@ export class Machine {
   }
 
   codeOf(handle: number): number {
-    return this.#state.accounts.wordOf(handle as AccountHandle, HotWord.codeAndFlags) & 0xffff;
+    return lowHalf(this.#state.accounts.wordOf(handle as AccountHandle, HotWord.codeAndFlags));
   }
 
   /** Copies the rows of the blocks that stand on the account, in any order. */

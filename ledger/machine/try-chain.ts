@@ -2,7 +2,7 @@ import { statusOfNewAccount, tryAccount } from '../accounts/account-member.ts';
 import { claimBalanced, fixAmount } from '../crossings/chain-amount.ts';
 import { chooseMembers, statusOfId, touches, tryMember } from '../crossings/chain-member.ts';
 import { hasTested, isFirstFailure, NO_UNIT } from '../crossings/chain-route.ts';
-import { isLinked, type Members } from '../crossings/members.ts';
+import type { Members } from '../crossings/members.ts';
 import { tryResolve } from '../crossings/resolve-in-chain.ts';
 import {
   doubtedMember,
@@ -14,7 +14,9 @@ import {
   Rank,
   rankOf,
 } from '../doubt.ts';
+import { BALANCING, CLOSING, flagsOf, hasAny, isLinked } from '../fields.ts';
 import { IdStatus } from '../ids/id-status.ts';
+import { invariant } from '../invariant.ts';
 import {
   AccountWord,
   CrossingKind,
@@ -45,8 +47,7 @@ const W = TransferWord;
 const F = TransferFlag;
 const S = TransferStatus;
 /** Before RuleVersion.serializable no member of a chain over units could have these flags. */
-const UNSUPPORTED_BEFORE =
-  F.balancingDebit | F.balancingCredit | F.closingDebit | F.closingCredit | F.imported;
+const UNSUPPORTED_BEFORE = BALANCING | CLOSING | F.imported;
 
 /** A member of the chain failed with this. */
 export interface Failure {
@@ -67,6 +68,7 @@ export function tryChain(
   next: number,
 ): Failure | null {
   const { outcome, stored, time } = state;
+  invariant(state.chain.open, 'a chain is tried where it cannot be undone');
   const { words, at, stride, doubt } = members;
   const { lo, hi } = time;
   const waits = { member: 0, status: InternalStatus.in_flight, timestampLo: lo, timestampHi: hi };
@@ -101,7 +103,7 @@ export function tryChain(
  * names no refusal, no member or no unit.
  */
 function hasUsableDoubt({ slots }: LedgerState, { kind, count, doubt, flags }: Members): boolean {
-  if (doubt === 0) return flags.every((own) => (own & OpenFlag.doomed) === 0);
+  if (doubt === 0) return flags.every((own) => !hasAny(own, OpenFlag.doomed));
   return (
     kind === CrossingKind.chain &&
     doubtedStatus(doubt) !== OK &&
@@ -210,10 +212,10 @@ function statusAtFirst(state: LedgerState, { kind, doubt }: Members, member: num
 
 function statusOfNewTransfer(state: LedgerState): number {
   const { stored, time } = state;
-  const flags = stored[W.codeAndFlags]! >>> 16;
+  const flags = flagsOf(stored);
   // An import must be newer than all rows of a unit, which it may not be once all have agreed.
   const unsupported = !state.isSerializable ? UNSUPPORTED_BEFORE : state.isImport ? F.imported : 0;
-  if ((flags & unsupported) !== 0) return S.crossing_chain_unsupported;
+  if (hasAny(flags, unsupported)) return S.crossing_chain_unsupported;
   const head = statusOfHead(state, stored, 0, flags);
   if (head !== OK) return head;
   stored[W.timestamp] = time.lo;
@@ -223,7 +225,7 @@ function statusOfNewTransfer(state: LedgerState): number {
 
 /** Tests what the record in `state.stored` alone decides. */
 function statusOfRecord({ stored, isSerializable }: LedgerState): number {
-  const flags = stored[W.codeAndFlags]! >>> 16;
+  const flags = flagsOf(stored);
   if (!resolves(stored)) return statusOfFields(stored, 0, flags);
   const status = statusOfResolutionFields(stored, 0, flags);
   if (status !== OK) return status;
@@ -270,7 +272,7 @@ function tryNewHere(state: LedgerState, members: Members, member: number): numbe
     !balances(stored) || fixAmount(state, members, member, isTested && otherUnit !== unit);
   const clearing = chooseMembers(state, stored, 0);
   members.clearings[member] = clearing;
-  const hasOtherLedger = (members.flags[member]! & OpenFlag.otherLedger) !== 0;
+  const hasOtherLedger = hasAny(members.flags[member]!, OpenFlag.otherLedger);
   const other = hasOtherLedger ? 'other ledger' : isTested ? 'tested' : 'untested';
   const status = tryMember(state, stored, 0, clearing, other);
   if (isRight || status === InternalStatus.undecided) return status;

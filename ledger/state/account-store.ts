@@ -1,12 +1,13 @@
 import { BALANCE_ROW_WORDS, BalanceRowWord, copyBalances, withClosedBit } from '../balance-row.ts';
 import { BLOCKED } from '../block.ts';
+import { clearFlags, hasAny, lowHalf, packHalves } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import { ACCOUNT_ROW_WORDS, AccountRowWord, AccountWord } from '../layout.ts';
 import { copy, equal, isHighHalfMax } from '../u128.ts';
-import { WordBuffer } from '../words.ts';
+import { clearWords, copyU64, WordBuffer } from '../words.ts';
 import type { WriteBatch } from '../write-batch.ts';
 import { Totals } from './totals.ts';
 
@@ -40,6 +41,21 @@ export const HotWord = {
   userData64: 28,
   timestamp: 30,
 } as const;
+/** Returns the AccountFlag bits of the in-memory account at `row` of `page`. */
+export function accountFlagsAt(page: Uint32Array, row: number): number {
+  return page[row + HotWord.codeAndFlags]! >>> 16;
+}
+
+/** Whether the in-memory account at `row` of `page` has at least one of the AccountFlag `flags`. */
+export function accountHas(page: Uint32Array, row: number, flags: number): boolean {
+  return hasAny(accountFlagsAt(page, row), flags);
+}
+
+/** Replaces the AccountFlag bits of the in-memory account at `row` of `page`. */
+export function setAccountFlags(page: Uint32Array, row: number, flags: number): void {
+  page[row + HotWord.codeAndFlags] = packHalves(lowHalf(page[row + HotWord.codeAndFlags]!), flags);
+}
+
 const COLD_USER_DATA_32 = 4;
 const COLD_WORDS = 5;
 /** So many accounts are fetched into the cache together, before they are worked on. */
@@ -155,6 +171,10 @@ export class AccountStore {
     return this.pageOf(handle)[this.offsetOf(handle) + word]!;
   }
 
+  ledgerOf(handle: AccountHandle): number {
+    return this.wordOf(handle, HotWord.ledger);
+  }
+
   /** Creates an account from a record whose id is new. Its balances are zero. */
   create(record: Uint32Array, at: number, timestampLo: number, timestampHi: number): AccountHandle {
     const handle = this.#append(record, at);
@@ -163,8 +183,7 @@ export class AccountStore {
     page.fill(0, row + HotWord.debitsPending, row + HotWord.userData64);
     page[row + HotWord.timestamp] = timestampLo;
     page[row + HotWord.timestamp + 1] = timestampHi;
-    page[row + HotWord.latestTransfer] = 0;
-    page[row + HotWord.latestTransfer + 1] = 0;
+    clearWords(page, row + HotWord.latestTransfer, 2);
     page[row + HotWord.transferCount] = 0;
     this.markChanged(handle);
     return handle;
@@ -203,17 +222,14 @@ export class AccountStore {
     copyBalances(page, row + HotWord.debitsPending, out, to + AccountWord.debitsPending);
     const cold = this.#coldPages[handle >>> PAGE_SHIFT]!;
     copy(cold, (handle & PAGE_MASK) * COLD_WORDS, out, to + AccountWord.userData128);
-    out[to + AccountWord.userData64] = page[row + HotWord.userData64]!;
-    out[to + AccountWord.userData64 + 1] = page[row + HotWord.userData64 + 1]!;
+    copyU64(page, row + HotWord.userData64, out, to + AccountWord.userData64);
     out[to + AccountWord.userData32] = this.userData32Of(handle);
     out[to + AccountWord.reserved] = 0;
     out[to + AccountWord.ledger] = page[row + HotWord.ledger]!;
     out[to + AccountWord.codeAndFlags] = page[row + HotWord.codeAndFlags]!;
-    out[to + AccountWord.timestamp] = page[row + HotWord.timestamp]!;
-    out[to + AccountWord.timestamp + 1] = page[row + HotWord.timestamp + 1]!;
+    copyU64(page, row + HotWord.timestamp, out, to + AccountWord.timestamp);
     if (!whole) return;
-    out[to + AccountRowWord.latestTransfer] = page[row + HotWord.latestTransfer]!;
-    out[to + AccountRowWord.latestTransfer + 1] = page[row + HotWord.latestTransfer + 1]!;
+    copyU64(page, row + HotWord.latestTransfer, out, to + AccountRowWord.latestTransfer);
     out[to + AccountRowWord.transferCount] = page[row + HotWord.transferCount]!;
     out[to + AccountRowWord.handle] = handle;
   }
@@ -256,7 +272,7 @@ export class AccountStore {
     for (let i = 0; i < added; i += 1) {
       this.copyOut((this.#firstNew + i) as AccountHandle, accounts, i * ACCOUNT_ROW_WORDS, true);
       // These flags follow from the blocks when the books are loaded.
-      accounts[i * ACCOUNT_ROW_WORDS + AccountWord.codeAndFlags]! &= ~(BLOCKED << 16);
+      clearFlags(accounts, i * ACCOUNT_ROW_WORDS, BLOCKED);
     }
     const { length } = this.#changed;
     const balances = roomFor((length - added) * BALANCE_ROW_WORDS);
@@ -330,10 +346,8 @@ export class AccountStore {
     const row = this.offsetOf(handle);
     this.#firstNew = this.#count;
     copyBalances(rows, at + AccountWord.debitsPending, page, row + HotWord.debitsPending);
-    page[row + HotWord.timestamp] = rows[at + AccountWord.timestamp]!;
-    page[row + HotWord.timestamp + 1] = rows[at + AccountWord.timestamp + 1]!;
-    page[row + HotWord.latestTransfer] = rows[at + AccountRowWord.latestTransfer]!;
-    page[row + HotWord.latestTransfer + 1] = rows[at + AccountRowWord.latestTransfer + 1]!;
+    copyU64(rows, at + AccountWord.timestamp, page, row + HotWord.timestamp);
+    copyU64(rows, at + AccountRowWord.latestTransfer, page, row + HotWord.latestTransfer);
     page[row + HotWord.transferCount] = rows[at + AccountRowWord.transferCount]!;
     this.totals.addBalances(page[row + HotWord.total]!, page, row + HotWord.debitsPending);
   }
@@ -361,8 +375,7 @@ export class AccountStore {
     copy(record, at + AccountWord.id, page, row + HotWord.id);
     const cold = this.#coldPages[handle >>> PAGE_SHIFT]!;
     copy(record, at + AccountWord.userData128, cold, (handle & PAGE_MASK) * COLD_WORDS);
-    page[row + HotWord.userData64] = record[at + AccountWord.userData64]!;
-    page[row + HotWord.userData64 + 1] = record[at + AccountWord.userData64 + 1]!;
+    copyU64(record, at + AccountWord.userData64, page, row + HotWord.userData64);
     cold[(handle & PAGE_MASK) * COLD_WORDS + COLD_USER_DATA_32] =
       record[at + AccountWord.userData32]!;
     page[row + HotWord.earmarks] = 0;

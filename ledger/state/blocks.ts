@@ -1,8 +1,9 @@
 import { BLOCKED } from '../block.ts';
+import { flagsOf, hasAny } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { AccountFlag, TRANSFER_ROW_WORDS, TransferFlag, TransferWord } from '../layout.ts';
-import { type AccountStore, HotWord } from './account-store.ts';
+import { type AccountStore, accountFlagsAt, setAccountFlags } from './account-store.ts';
 
 /** The blocks of one account by their ids, and how many of them block each side or an amount. */
 interface Standing {
@@ -73,10 +74,10 @@ export class Blocks {
     invariant(standing.rows.has(id) === (sign === -1), 'a block is set twice, or lifted unset');
     if (sign === 1) standing.rows.set(id, row);
     else standing.rows.delete(id);
-    const flags = row[TransferWord.codeAndFlags]! >>> 16;
-    if ((flags & TransferFlag.blockingDebit) !== 0) standing.debits += sign;
-    if ((flags & TransferFlag.blockingCredit) !== 0) standing.credits += sign;
-    if ((flags & TransferFlag.blockingAmount) !== 0) standing.amounts += sign;
+    const flags = flagsOf(row);
+    if (hasAny(flags, TransferFlag.blockingDebit)) standing.debits += sign;
+    if (hasAny(flags, TransferFlag.blockingCredit)) standing.credits += sign;
+    if (hasAny(flags, TransferFlag.blockingAmount)) standing.amounts += sign;
     if (standing.rows.size === 0) this.#standing.delete(handle);
     else this.#standing.set(handle, standing);
 
@@ -85,7 +86,7 @@ export class Blocks {
       (standing.credits && creditsBlocked) |
       (standing.amounts && amountBlocked);
     const page = this.#accounts.pageOf(handle);
-    const at = this.#accounts.offsetOf(handle) + HotWord.codeAndFlags;
-    page[at] = (page[at]! & ~(BLOCKED << 16)) | (blocked << 16);
+    const at = this.#accounts.offsetOf(handle);
+    setAccountFlags(page, at, (accountFlagsAt(page, at) & ~BLOCKED) | blocked);
   }
 }

@@ -1,15 +1,42 @@
+import type { Digest } from '../digest.ts';
 import type { AccountHandle } from '../handle.ts';
-import { InvariantError } from '../invariant.ts';
+import type { KnownIds } from '../ids/id-status.ts';
+import type { RowRing } from '../ids/row-ring.ts';
+import { invariant } from '../invariant.ts';
 import { PENDING_ROW_WORDS, PendingRowWord, PendingState } from '../layout.ts';
 import { LINKED_EVENT_FAILED } from '../status.ts';
 import { WordBuffer } from '../words.ts';
-import { HotWord } from './account-store.ts';
-import type { ResultWriter } from './results.ts';
-import type { LedgerState } from './state.ts';
+import { type AccountStore, HotWord } from './account-store.ts';
+import type { Blocks } from './blocks.ts';
+import type { EventRows } from './event-rows.ts';
+import type { EventTime } from './event-time.ts';
+import type { Timeouts } from './timeouts.ts';
 
 const ACCOUNT_WORDS = 32;
 /** A saved account is its handle, then the account as it was. */
 const SAVED_WORDS = 1 + ACCOUNT_WORDS;
+
+/** The parts of the ledger's state that rolling back a chain of linked events restores. */
+interface Undoable {
+  readonly accounts: AccountStore;
+  readonly blocks: Blocks;
+  readonly ids: KnownIds;
+  readonly timeouts: Timeouts;
+  readonly requested: RowRing;
+  readonly history: WordBuffer;
+  readonly pendings: WordBuffer;
+  readonly events: EventRows;
+  readonly digest: Digest;
+  readonly time: EventTime;
+  lastRowLo: number;
+  lastRowHi: number;
+}
+
+/** The results written so far for the current sub-batch, which a failed chain overwrites. */
+interface ChainResults {
+  readonly count: number;
+  fail(result: number, status: number, timestampLo: number, timestampHi: number): void;
+}
 
 /**
  * A chain is a run of linked events, which is applied whole, or undone so that nothing of it is
@@ -36,7 +63,8 @@ export class Chain {
   #digestB = 0;
 
   /** The chain's first event is about to be applied. */
-  begin(state: LedgerState, results: ResultWriter): void {
+  begin(state: Undoable, results: ChainResults): void {
+    invariant(!this.open, 'a chain begins inside another');
     this.open = true;
     this.broken = false;
     this.#accounts = state.accounts.count;
@@ -58,7 +86,7 @@ export class Chain {
   }
 
   /** Must be called before every change of an account. */
-  save(state: LedgerState, handle: AccountHandle): void {
+  save(state: Undoable, handle: AccountHandle): void {
     if (!this.open) return;
     const at = this.#saved.addRow(SAVED_WORDS);
     const { words } = this.#saved;
@@ -71,15 +99,16 @@ export class Chain {
   /**
    * The event in hand has failed: all before it in the chain are undone, and their results say so.
    */
-  break(state: LedgerState, results: ResultWriter): void {
-    if (!this.open || this.broken) throw new InvariantError('there is no chain to break');
+  break(state: Undoable, results: ChainResults): void {
+    invariant(this.open && !this.broken, 'there is no chain to break');
     this.broken = true;
     this.undo(state);
     this.#failResults(state, results);
   }
 
   /** Undoes all that was done since the chain began, but for results. */
-  undo(state: LedgerState): void {
+  undo(state: Undoable): void {
+    invariant(this.open, 'there is no chain to undo');
     state.blocks.undo();
     this.#undoAccounts(state);
     this.#undoTimeouts(state);
@@ -99,7 +128,7 @@ export class Chain {
     this.broken = false;
   }
 
-  #undoAccounts(state: LedgerState): void {
+  #undoAccounts(state: Undoable): void {
     const { words } = this.#saved;
     const { totals } = state.accounts;
     for (let at = this.#saved.length - SAVED_WORDS; at >= 0; at -= SAVED_WORDS) {
@@ -115,13 +144,10 @@ export class Chain {
     state.accounts.removeFrom(this.#accounts, this.#changed);
   }
 
-  #undoTimeouts({ pendings, timeouts }: LedgerState): void {
+  #undoTimeouts({ pendings, timeouts }: Undoable): void {
     const { words } = pendings;
-    for (
-      let at = pendings.length - PENDING_ROW_WORDS;
-      at >= this.#pendings;
-      at -= PENDING_ROW_WORDS
-    ) {
+    const last = pendings.length - PENDING_ROW_WORDS;
+    for (let at = last; at >= this.#pendings; at -= PENDING_ROW_WORDS) {
       const lo = words[at + PendingRowWord.timestamp]!;
       const hi = words[at + PendingRowWord.timestamp + 1]!;
       const deadlineLo = words[at + PendingRowWord.deadline]!;
@@ -136,7 +162,7 @@ export class Chain {
    * Each event of the chain failed at its own time. The clock stands at the one that broke the
    * chain, and comes back there.
    */
-  #failResults(state: LedgerState, results: ResultWriter): void {
+  #failResults(state: Undoable, results: ChainResults): void {
     const { time, digest } = state;
     const { lo, hi } = time;
     time.set(this.#timeLo, this.#timeHi);
@@ -145,7 +171,6 @@ export class Chain {
       digest.event(LINKED_EVENT_FAILED, time.lo, time.hi);
       time.next();
     }
-    if (time.lo !== lo || time.hi !== hi)
-      throw new InvariantError('a chain lost count of its events');
+    invariant(time.lo === lo && time.hi === hi, 'a chain lost count of its events');
   }
 }

@@ -1,5 +1,6 @@
-import { isMember, openFlagsOf } from '../crossing-kind.ts';
+import { hasOpenFlag, isMember } from '../crossing-kind.ts';
 import { EARLIER_UNKNOWN } from '../earlier.ts';
+import { packHalves } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { OpenPool } from '../ids/open-pool.ts';
 import { invariant } from '../invariant.ts';
@@ -141,13 +142,10 @@ export class Channels {
     const page = this.pool.pageOf(place);
     const row = this.pool.offsetOf(place);
     page[row + OpenRowWord.farUnit] = channel.otherUnit;
-    page[row + OpenRowWord.kindAndFlags] = (flags << 16) | kind;
+    page[row + OpenRowWord.kindAndFlags] = packHalves(kind, flags);
     writeSafeU64(page, row + OpenRowWord.sequence, sequence);
     clearWords(page, row + OpenRowWord.askedBy, OPEN_HINTED_WORDS - OpenRowWord.askedBy);
-    const at = channel.open.add(sequence);
-    channel.open.words[at] = place + 1;
-    channel.openCount += 1;
-    this.openSum = (this.openSum + keyHash(channel, sequence)) | 0;
+    this.#addOpen(channel, sequence, place);
     channel.lastSequence = sequence;
     if (isMember(kind) || kind === CrossingKind.earmarked) channel.chained += 1;
     this.#openedSinceTaken += 1;
@@ -317,19 +315,23 @@ export class Channels {
     const place = this.pool.take();
     const [page, row] = [this.pool.pageOf(place), this.pool.offsetOf(place)];
     page.set(rows.subarray(at, at + OPEN_ROW_WORDS), row);
-    if ((openFlagsOf(rows, at) & OpenFlag.follows) !== 0) {
+    if (hasOpenFlag(rows, at, OpenFlag.follows)) {
       page[row + OPEN_ROW_WORDS + HintWord.earlier] = EARLIER_UNKNOWN;
     }
-    const slot = channel.open.add(sequence);
-    channel.open.words[slot] = place + 1;
-    channel.openCount += 1;
-    this.openSum = (this.openSum + keyHash(channel, sequence)) | 0;
+    this.#addOpen(channel, sequence, place);
     const askedBy = rows[at + OpenRowWord.askedBy]!;
     if (askedBy !== 0) {
       const asked = readSafeU64(rows, at + OpenRowWord.askedSequence);
       setDecision(this.#loaded(askedBy), asked, InternalStatus.crossing_opened, place, 0);
     }
     return place;
+  }
+
+  #addOpen(channel: Channel, sequence: number, place: OpenPlace): void {
+    const at = channel.open.add(sequence);
+    channel.open.words[at] = place + 1;
+    channel.openCount += 1;
+    this.openSum = (this.openSum + keyHash(channel, sequence)) | 0;
   }
 
   #add(otherUnit: number, last: number, forgotten: number, firstOpen: number): Channel {

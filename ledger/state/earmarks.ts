@@ -2,7 +2,7 @@ import type { AccountHandle } from '../handle.ts';
 import { AccountFlag, BALANCES_WORDS } from '../layout.ts';
 import { addCapped, addToSum, takeFromSum } from '../u128.ts';
 import { copyWords, WordBuffer } from '../words.ts';
-import { type AccountStore, HotWord } from './account-store.ts';
+import { type AccountStore, accountFlagsAt, HotWord, setAccountFlags } from './account-store.ts';
 
 /**
  * An account's room for debits is its posted credits less all its debits; its room for credits is
@@ -30,7 +30,6 @@ export const EarmarkWord = {
   newSides: 26,
 } as const;
 const EARMARK_WORDS = 27;
-const CLOSED = AccountFlag.closed << 16;
 /** Rules look at no more of an account than this. */
 const VIEW_WORDS = HotWord.debitsPending + BALANCES_WORDS;
 
@@ -118,7 +117,8 @@ export class Earmarks {
     copyWords(page, accounts.offsetOf(handle), view, 0, VIEW_WORDS);
     addCapped(view, HotWord.debitsPending, words, place + EarmarkWord.lowersDebitRoom);
     addCapped(view, HotWord.creditsPending, words, place + EarmarkWord.lowersCreditRoom);
-    if (words[place + EarmarkWord.closers] !== 0) view[HotWord.codeAndFlags]! |= CLOSED;
+    const mayClose = words[place + EarmarkWord.closers] !== 0;
+    if (mayClose) setAccountFlags(view, 0, accountFlagsAt(view, 0) | AccountFlag.closed);
     return view;
   }
 

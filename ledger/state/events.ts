@@ -19,28 +19,8 @@ import {
 } from '../layout.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { copy, equal, subtract } from '../u128.ts';
-import { copyRecord, copyWords, WordBuffer, writeSafeU64 } from '../words.ts';
+import { copyRecord, copyU64, writeSafeU64 } from '../words.ts';
 import type { LedgerState } from './state.ts';
-
-/**
- * These EVENT rows came since the last fold. A chain that is undone takes its own back, as it does
- * its rows.
- */
-export class Events {
-  readonly rows = new WordBuffer();
-  /** The newest row has this sequence. */
-  last = 0;
-
-  get length(): number {
-    return this.rows.length;
-  }
-
-  /** The newest rows are undone: so many words stay. */
-  truncate(length: number): void {
-    this.last -= (this.rows.length - length) / EVENT_ROW_WORDS;
-    this.rows.truncate(length);
-  }
-}
 
 /** Tells of the account that was created last. */
 export function noteAccount(state: LedgerState, handle: AccountHandle): void {
@@ -106,7 +86,7 @@ export function noteSeal(state: LedgerState, seal: Uint32Array): void {
   const { words } = state.events.rows;
   words[body + SealBodyWord.epoch] = seal[SealWord.epoch]!;
   words[body + SealBodyWord.after] = seal[SealWord.after]!;
-  copyWords(seal, SealWord.timestamp, words, body + SealBodyWord.timestamp, 2);
+  copyU64(seal, SealWord.timestamp, words, body + SealBodyWord.timestamp);
   words[body + SealBodyWord.accountCount] = state.accounts.count;
   words[body + SealBodyWord.contentBytes] = seal.length * WORD_BYTES;
 }

@@ -1,13 +1,25 @@
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
+import type { KnownIds } from '../ids/id-status.ts';
 import { COMPLETE_ITEM_WORDS, OpenRowWord, TransferWord } from '../layout.ts';
+import { mayBeInAnyUnit } from '../spread.ts';
 import { readSafeU64 } from '../words.ts';
-import type { Channel } from './channels.ts';
-import type { LedgerState } from './state.ts';
+import type { AccountStore } from './account-store.ts';
+import type { Channel, Channels } from './channels.ts';
+import type { Earmarks } from './earmarks.ts';
 
 /**
  * This many events are looked ahead at together: all that they touch fits in a core's own cache.
  */
 export const LOOK_AHEAD_EVENTS = 256;
+
+/** The parts of the ledger's state that are prefetched into the CPU cache. */
+interface Prefetched {
+  readonly accounts: AccountStore;
+  readonly channels: Channels;
+  readonly earmarks: Earmarks;
+  readonly ids: KnownIds;
+  owns(words: Uint32Array, at: number): boolean;
+}
 
 /**
  * Finds the accounts of the next events and the hashes of their ids, one short loop a step, so that
@@ -31,7 +43,7 @@ export class LookAhead {
   touched = 0;
 
   /** Looks at `count` records, which lie `stride` words apart from the one at `from` on. */
-  fill(state: LedgerState, words: Uint32Array, from: number, count: number, stride: number): void {
+  fill(state: Prefetched, words: Uint32Array, from: number, count: number, stride: number): void {
     this.#hash(state, words, from, count, stride);
     this.#touchSlots(state, count);
     this.#findCandidates(state, count);
@@ -41,7 +53,7 @@ export class LookAhead {
 
   /** Looks at the open crossings that the items of a Complete name, from the one at `from` on. */
   touchOpen(
-    state: LedgerState,
+    state: Prefetched,
     channel: Channel,
     words: Uint32Array,
     from: number,
@@ -72,7 +84,7 @@ export class LookAhead {
     this.#touchAccounts(state, count);
   }
 
-  #hash(state: LedgerState, words: Uint32Array, from: number, count: number, stride: number): void {
+  #hash(state: Prefetched, words: Uint32Array, from: number, count: number, stride: number): void {
     const { hashes } = this;
     const accountHashes = this.#accountHashes;
     for (let i = 0, at = from; i < count; i += 1, at += stride) {
@@ -86,7 +98,7 @@ export class LookAhead {
    * This loop only reads. A branch on what is read, taken wrongly, would wait for that read and
    * start all others anew.
    */
-  #touchSlots({ accounts, ids }: LedgerState, count: number): void {
+  #touchSlots({ accounts, ids }: Prefetched, count: number): void {
     const { hashes } = this;
     const accountHashes = this.#accountHashes;
     let touched = 0;
@@ -95,13 +107,13 @@ export class LookAhead {
     this.touched = touched;
   }
 
-  #findCandidates({ accounts }: LedgerState, count: number): void {
+  #findCandidates({ accounts }: Prefetched, count: number): void {
     const { handles } = this;
     const accountHashes = this.#accountHashes;
     for (let i = 0; i < 2 * count; i += 1) handles[i] = accounts.candidate(accountHashes[i]!);
   }
 
-  #touchAccounts({ accounts, channels, earmarks }: LedgerState, count: number): void {
+  #touchAccounts({ accounts, channels, earmarks }: Prefetched, count: number): void {
     const { handles } = this;
     let touched = 0;
     for (let i = 0; i < 2 * count; i += 1) {
@@ -116,7 +128,7 @@ export class LookAhead {
   }
 
   #checkIds(
-    { accounts }: LedgerState,
+    { accounts }: Prefetched,
     words: Uint32Array,
     from: number,
     count: number,
@@ -142,7 +154,7 @@ export class LookAhead {
  * All ids of other units get the hash 0, so that looking for them costs no miss of the cache. Every
  * unit has clearing and spread accounts, whatever their slots.
  */
-function hashIfHere(state: LedgerState, words: Uint32Array, at: number): number {
-  const mayBeHere = Number(state.owns(words, at)) | Number(words[at + 3] === 0xffff_ffff);
+function hashIfHere(state: Prefetched, words: Uint32Array, at: number): number {
+  const mayBeHere = Number(state.owns(words, at)) | Number(mayBeInAnyUnit(words, at));
   return state.accounts.hashOf(words, at) & (0 - mayBeHere);
 }

@@ -1,6 +1,7 @@
 import { RECORD_KIND } from '../audit-layout.ts';
 import { kindOf } from '../crossing-kind.ts';
 import { notesOf, type SubBatch } from '../entry.ts';
+import { ledgerOf } from '../fields.ts';
 import {
   CrossingKind,
   OpenRowWord,
@@ -23,7 +24,7 @@ import {
 import { isImported } from '../row-kind.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { copy } from '../u128.ts';
-import { copyWords, writeSafeU64 } from '../words.ts';
+import { copyU64, copyWords, writeSafeU64 } from '../words.ts';
 import { addEvent } from './events.ts';
 import type { ResultWriter } from './results.ts';
 import type { LedgerState } from './state.ts';
@@ -53,9 +54,9 @@ export function storeNotes(
       const notes = state.notes.words;
       copy(words, at + TransferWord.id, notes, note + NoteWord.id);
       const timestamp = note + NoteWord.timestamp;
-      if (isImported(words, at)) copyWords(words, at + TransferWord.timestamp, notes, timestamp, 2);
-      else copyWords(results.words, result + ResultWord.timestamp, notes, timestamp, 2);
-      notes[note + NoteWord.ledger] = words[at + TransferWord.ledger]!;
+      if (isImported(words, at)) copyU64(words, at + TransferWord.timestamp, notes, timestamp);
+      else copyU64(results.words, result + ResultWord.timestamp, notes, timestamp);
+      notes[note + NoteWord.ledger] = ledgerOf(words, at);
       record(state, note);
     }
     from = end;
@@ -80,16 +81,9 @@ export function eraseNote(
     hi: words[at + ERASURE_TIME_WORD + 1] ?? 0,
   },
 ): void {
+  const ledger = words[at + NoteWord.ledger]!;
   const reason = words[at + ERASURE_REASON_WORD]!;
-  erase(
-    state,
-    words,
-    at + NoteWord.id,
-    at + NoteWord.timestamp,
-    words[at + NoteWord.ledger]!,
-    reason,
-    time,
-  );
+  erase(state, words, at + NoteWord.id, at + NoteWord.timestamp, ledger, reason, time);
 }
 
 /**
@@ -102,16 +96,8 @@ export function dropNote(state: LedgerState, words: Uint32Array, row: number): v
   // Under older rules the flag is reserved, and a chain that has it may go round to be refused.
   if (state.ruleVersion < RuleVersion.notes) return;
   if (words[row + OpenRowWord.askedBy] !== 0) return;
-  const { id, timestamp, ledger } = TransferWord;
-  erase(
-    state,
-    words,
-    at + id,
-    at + timestamp,
-    words[at + ledger]!,
-    ErasureReason.notBooked,
-    state.time,
-  );
+  const [id, timestamp] = [at + TransferWord.id, at + TransferWord.timestamp];
+  erase(state, words, id, timestamp, ledgerOf(words, at), ErasureReason.notBooked, state.time);
 }
 
 function record(state: LedgerState, note: number): void {
@@ -134,7 +120,7 @@ function erase(
   const at = state.notes.addRow(NOTE_HEAD_WORDS);
   const notes = state.notes.words;
   copy(words, id, notes, at + NoteWord.id);
-  copyWords(words, timestamp, notes, at + NoteWord.timestamp, 2);
+  copyU64(words, timestamp, notes, at + NoteWord.timestamp);
   notes[at + NoteWord.ledger] = ledger;
   notes[at + ERASURE_REASON_WORD] = reason;
   notes[at + ERASURE_TIME_WORD] = time.lo;

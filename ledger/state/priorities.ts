@@ -7,10 +7,12 @@
  * A request's age is its ticket: 16 bits of the time, in steps of 17 ms, at which a unit first saw
  * it. Clocks that differ only change who goes first.
  */
+
 import type { AccountHandle } from '../handle.ts';
 import { invariant } from '../invariant.ts';
-import { EarmarkWord } from './earmarks.ts';
-import type { LedgerState } from './state.ts';
+import type { AccountStore } from './account-store.ts';
+import { type Earmarks, EarmarkWord } from './earmarks.ts';
+import type { EventTime } from './event-time.ts';
 
 /** One step of a ticket is so many ns. */
 export const TICKET_NS = 1 << 24;
@@ -23,7 +25,7 @@ export function ticketAt(timestampLo: number, timestampHi: number): number {
 }
 
 /** Returns the ticket of the event in hand. */
-export function ticketOf({ ticket, time }: LedgerState): number {
+export function ticketOf({ ticket, time }: { ticket: number; time: EventTime }): number {
   return ticket || ticketAt(time.lo, time.hi);
 }
 
@@ -50,7 +52,7 @@ export class AccountPriorities implements PriorityNews {
     if (this.claims.size > 0) this.claims.clear();
   }
 
-  give({ accounts, earmarks }: LedgerState, handle: AccountHandle, priority: number): void {
+  give(accounts: AccountStore, earmarks: Earmarks, handle: AccountHandle, priority: number): void {
     invariant(handle < accounts.count && priority !== 0, 'a turn has no account or no ticket');
     invariant(earmarks.count(handle, EarmarkWord.priority) === 0, 'an account has two turns');
     const place = earmarks.take(handle);
@@ -63,7 +65,7 @@ export class AccountPriorities implements PriorityNews {
     if (known === undefined || olderBy(priority, known) > 0) this.claims.set(handle, priority);
   }
 
-  endEntry({ earmarks }: LedgerState): void {
+  endEntry(earmarks: Earmarks): void {
     for (let handle = this.#given.pop(); handle !== undefined; handle = this.#given.pop()) {
       earmarks.words[earmarks.take(handle) + EarmarkWord.priority] = 0;
       earmarks.release(handle);

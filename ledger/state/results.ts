@@ -1,3 +1,4 @@
+import { packHalves } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import {
   AccountFlag,
@@ -9,11 +10,9 @@ import {
 } from '../layout.ts';
 import { CREATED } from '../status.ts';
 import { copyWords, writeSafeU64 } from '../words.ts';
-import { HotWord } from './account-store.ts';
+import { accountHas, HotWord } from './account-store.ts';
 import { ticketOf } from './priorities.ts';
 import type { LedgerState } from './state.ts';
-
-const SPREAD = AccountFlag.spread << 16;
 
 export interface SubBatchResults {
   readonly kind: number;
@@ -77,7 +76,7 @@ export class ResultWriter implements Results {
     if (outcome.amount !== null) {
       words[at + ResultWord.sequence + 1] = 0;
       words.set(outcome.amount, at + ResultWord.amount);
-      flags = ResultFlag.amount | (status === CREATED ? 0 : ticketOf(state) << 16);
+      flags = packHalves(ResultFlag.amount, status === CREATED ? 0 : ticketOf(state));
     }
     words[at + ResultWord.epoch] = state.seals.epoch;
     if (this.#stride === RESULT_WITH_BALANCES_WORDS) {
@@ -111,7 +110,7 @@ export class ResultWriter implements Results {
     const { accounts, zeroAccount } = state;
     let page = handle === NO_ACCOUNT ? zeroAccount : accounts.pageOf(handle);
     let row = handle === NO_ACCOUNT ? 0 : accounts.offsetOf(handle);
-    const isSpread = (page[row + HotWord.codeAndFlags]! & SPREAD) !== 0;
+    const isSpread = accountHas(page, row, AccountFlag.spread);
     if (isSpread) [page, row] = [zeroAccount, 0];
     copyWords(page, row + HotWord.debitsPending, this.words, at, BALANCES_WORDS);
     return handle !== NO_ACCOUNT && !isSpread;

@@ -1,6 +1,4 @@
-import { kindOf } from '../crossing-kind.ts';
 import {
-  CrossingKind,
   DECISION_ROW_WORDS,
   OPEN_ROW_WORDS,
   SEAL_HEADER_WORDS,
@@ -11,11 +9,8 @@ import {
   SealWord,
   TOTAL_ROW_WORDS,
 } from '../layout.ts';
-import { CREATED } from '../status.ts';
-import { readU64, writeSafeU64 } from '../words.ts';
+import { readU64 } from '../words.ts';
 import type { CrossingRows } from './channels.ts';
-import { noteSeal } from './events.ts';
-import type { LedgerState } from './state.ts';
 
 /**
  * A seal shows what the unit was at the end of one of its newest epochs. Messages between units
@@ -43,21 +38,6 @@ export class Seals {
   get bytes(): number {
     const crossings = [...this.crossings.values()].flatMap((rows) => Object.values(rows));
     return bytesOf([...this.#kept, ...crossings]);
-  }
-
-  /**
-   * Seals this epoch, and all since the last one, unless the unit has done so. Must be called
-   * before anything is done with what a unit of that epoch has sent.
-   */
-  reach(epoch: number, state: LedgerState): void {
-    if (epoch <= this.epoch) return;
-    const crossings = state.channels.copyAll();
-    const seal = sealOf(state, crossings.opened, epoch, this.epoch);
-    for (const word of seal.subarray(0, SEAL_HEADER_WORDS)) state.digest.mix(word);
-    for (const word of readSeal(seal).totals) state.digest.mix(word);
-    noteSeal(state, seal);
-    this.crossings.set(epoch, crossings);
-    this.add(seal);
   }
 
   /** Makes this the newest seal. */
@@ -137,41 +117,6 @@ export function newestSeals(before: Uint32Array, added: Uint32Array): Uint32Arra
     from -= rows[from - SEAL_ROW_WORDS + SealRowWord.parts]! * SEAL_ROW_WORDS;
   }
   return rows.slice(from);
-}
-
-export function peekSeal(state: LedgerState): Uint32Array {
-  const { epoch } = state.seals;
-  return sealOf(state, state.channels.copyOpen(false), epoch + 1, epoch);
-}
-
-function sealOf(state: LedgerState, open: Uint32Array, epoch: number, after: number): Uint32Array {
-  const totals = state.accounts.totals.copy();
-  const opened = transfersOf(open);
-  const decisions = state.channels.copyDecided((status) => status === CREATED);
-  const length = SEAL_HEADER_WORDS + totals.length + opened.length + decisions.length;
-  const seal = new Uint32Array(Math.ceil(length / SEAL_PART_WORDS) * SEAL_PART_WORDS);
-  seal[SealWord.epoch] = epoch;
-  seal[SealWord.after] = after;
-  writeSafeU64(seal, SealWord.index, state.index);
-  seal[SealWord.timestamp] = state.time.lo;
-  seal[SealWord.timestamp + 1] = state.time.hi;
-  seal[SealWord.totalCount] = totals.length / TOTAL_ROW_WORDS;
-  seal[SealWord.openCount] = opened.length / OPEN_ROW_WORDS;
-  seal[SealWord.decisionCount] = decisions.length / DECISION_ROW_WORDS;
-  seal.set(totals, SEAL_HEADER_WORDS);
-  seal.set(opened, SEAL_HEADER_WORDS + totals.length);
-  seal.set(decisions, SEAL_HEADER_WORDS + totals.length + opened.length);
-  return seal;
-}
-
-/** Picks the OPEN rows of transfers. New accounts have no money that could be on its way. */
-function transfersOf(opened: Uint32Array): Uint32Array {
-  const rows: Uint32Array[] = [];
-  for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {
-    if (kindOf(opened, at) !== CrossingKind.account)
-      rows.push(opened.subarray(at, at + OPEN_ROW_WORDS));
-  }
-  return joinRows(rows);
 }
 
 function cut(seal: Uint32Array): Uint32Array {

@@ -39,8 +39,8 @@ import { Channels } from './channels.ts';
 import { Deadline } from './deadline.ts';
 import { Deferred } from './deferred.ts';
 import { Earmarks } from './earmarks.ts';
+import { EventRows } from './event-rows.ts';
 import { EventTime } from './event-time.ts';
-import { Events } from './events.ts';
 import { LookAhead } from './look-ahead.ts';
 import { AccountPriorities } from './priorities.ts';
 import { Seals } from './seals.ts';
@@ -98,7 +98,7 @@ export class LedgerState {
   ruleVersion: number = RuleVersion.first;
   readonly comparison = new Comparison();
   readonly seals = new Seals();
-  readonly events = new Events();
+  readonly events = new EventRows();
   /** The audit log's key has this generation, which counts up from 0. */
   keyGeneration = 0;
   /** The entry that is being applied has this index. */

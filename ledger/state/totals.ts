@@ -1,3 +1,4 @@
+import { codeOf, highHalf, ledgerOf, packHalves } from '../fields.ts';
 import { AccountWord, TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import { addToSum, isHighHalfMax, takeFromSum } from '../u128.ts';
 
@@ -7,7 +8,6 @@ import { addToSum, isHighHalfMax, takeFromSum } from '../u128.ts';
 const COLUMNS = 4;
 const COLUMN_WORDS = 4;
 const SUM_WORDS = 5;
-const UNIT_SHIFT = 16;
 
 /**
  * Running sums over all accounts let a trial balance look at none. They are TOTAL rows: every
@@ -25,11 +25,10 @@ export class Totals {
    * starts.
    */
   join(record: Uint32Array, at: number): number {
-    const ledger = record[at + AccountWord.ledger]!;
+    const ledger = ledgerOf(record, at);
     const isClearing = isHighHalfMax(record, at + AccountWord.id);
-    const unit = isClearing ? record[at + AccountWord.id]! >>> UNIT_SHIFT : 0;
-    const code = record[at + AccountWord.codeAndFlags]! & 0xffff;
-    const codeAndUnit = ((unit << UNIT_SHIFT) | code) >>> 0;
+    const unit = isClearing ? highHalf(record[at + AccountWord.id]!) : 0;
+    const codeAndUnit = packHalves(codeOf(record, at), unit) >>> 0;
     const row = this.#byLedger.get(ledger)?.get(codeAndUnit) ?? this.#add(ledger, codeAndUnit);
     this.words[row + TotalRowWord.accounts]! += 1;
     return row;

@@ -1,7 +1,8 @@
 import { BLOCKED, BLOCKING } from '../block.ts';
+import { BALANCING, flagsOf, hasAny } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
-import { AccountFlag, TransferFlag } from '../layout.ts';
-import { HotWord } from '../state/account-store.ts';
+import { AccountFlag, TransferFlag, TransferWord } from '../layout.ts';
+import { accountHas, HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { TransferStatus } from '../status.ts';
 import { isZero } from '../u128.ts';
@@ -9,6 +10,8 @@ import { closedStatus, OK } from './amount-rules.ts';
 import { wasClosedFirst } from './exists-rules.ts';
 
 const F = TransferFlag;
+const S = TransferStatus;
+const { debitsBlocked, creditsBlocked } = AccountFlag;
 
 /**
  * Tests whether closed and blocked accounts admit a new transfer. `amount` is where its amount stands.
@@ -23,36 +26,30 @@ export function admissionStatus(
   debit: number,
   creditPage: Uint32Array,
   credit: number,
-  flags: number,
   words: Uint32Array,
-  amount: number,
+  at: number,
 ): number {
-  if ((flags & BLOCKING) !== 0) {
-    const limit =
-      (debitPage[debit + HotWord.codeAndFlags]! >>> 16) & AccountFlag.debitsMustNotExceedCredits;
-    if ((flags & F.blockingAmount) !== 0 && limit === 0)
-      return TransferStatus.amount_block_needs_debit_limit;
-    return wasClosedFirst(debitPage, debit) ? TransferStatus.debit_account_already_closed : OK;
+  const flags = flagsOf(words, at);
+  if (hasAny(flags, BLOCKING)) {
+    const isLimited = accountHas(debitPage, debit, AccountFlag.debitsMustNotExceedCredits);
+    if (hasAny(flags, F.blockingAmount) && !isLimited) return S.amount_block_needs_debit_limit;
+    return wasClosedFirst(debitPage, debit) ? S.debit_account_already_closed : OK;
   }
   const closed = closedStatus(debitPage, debit, creditPage, credit);
-  const ofDebit = (debitPage[debit + HotWord.codeAndFlags]! >>> 16) & BLOCKED;
-  const ofCredit = (creditPage[credit + HotWord.codeAndFlags]! >>> 16) & BLOCKED;
-  if (closed !== OK || (ofDebit | ofCredit) === 0) return closed;
-  const moves = (flags & (F.balancingDebit | F.balancingCredit)) !== 0 || !isZero(words, amount);
-  const stopsDebit = flags & F.closingDebit ? BLOCKED : moves ? AccountFlag.debitsBlocked : 0;
-  if ((ofDebit & stopsDebit) !== 0) return TransferStatus.debit_account_blocked;
-  const stopsCredit = flags & F.closingCredit ? BLOCKED : moves ? AccountFlag.creditsBlocked : 0;
-  return (ofCredit & stopsCredit) === 0 ? OK : TransferStatus.credit_account_blocked;
+  if (closed !== OK) return closed;
+  const moves = hasAny(flags, BALANCING) || !isZero(words, at + TransferWord.amount);
+  const stopsDebit = hasAny(flags, F.closingDebit) ? BLOCKED : moves ? debitsBlocked : 0;
+  if (accountHas(debitPage, debit, stopsDebit)) return S.debit_account_blocked;
+  const stopsCredit = hasAny(flags, F.closingCredit) ? BLOCKED : moves ? creditsBlocked : 0;
+  return accountHas(creditPage, credit, stopsCredit) ? S.credit_account_blocked : OK;
 }
 
 /** The row booked last is a block, and begins to stand. */
 export function setBlock(state: LedgerState): void {
+  const { blocks, chain } = state;
   const { rows } = state.ids;
   const serial = rows.end - 1;
-  mixFlags(
-    state,
-    state.blocks.change(rows.wordsOf(serial), rows.offsetOf(serial), 1, state.chain.open),
-  );
+  mixFlags(state, blocks.change(rows.wordsOf(serial), rows.offsetOf(serial), 1, chain.open));
 }
 
 /** The block of the row at `at` is voided or has expired. */

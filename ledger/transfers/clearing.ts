@@ -1,4 +1,5 @@
 import { writeClearingId } from '../clearing-id.ts';
+import { lowHalf, packHalves } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountWord, RuleVersion, TotalRowWord } from '../layout.ts';
 import { rowKindOn } from '../row-kind.ts';
@@ -27,12 +28,8 @@ export function findClearing(
   otherUnit: number,
   clearing: number,
 ): AccountHandle {
-  writeClearingId(
-    rowKindOn(otherUnit << 16, clearing),
-    ledger,
-    state.clearingRecord,
-    AccountWord.id,
-  );
+  const kindWord = packHalves(rowKindOn(0, clearing), otherUnit);
+  writeClearingId(kindWord, ledger, state.clearingRecord, AccountWord.id);
   return state.accounts.find(state.clearingRecord, AccountWord.id);
 }
 
@@ -90,7 +87,7 @@ export function needChosen(
 
 /** Tells the number of the clearing account, from 0. */
 export function clearingAt({ accounts }: LedgerState, handle: AccountHandle): number {
-  return (accounts.pageOf(handle)[accounts.offsetOf(handle) + HotWord.id]! & 0xffff) - 1;
+  return lowHalf(accounts.wordOf(handle, HotWord.id)) - 1;
 }
 
 /** The first clearing account of its ledger and other unit has no successor. */
@@ -100,7 +97,7 @@ export function isOnlyClearing(state: LedgerState, first: AccountHandle): boolea
 
 /** Counts the clearing accounts of the first one's ledger and other unit: they are in one total. */
 function countFrom({ accounts }: LedgerState, first: AccountHandle): number {
-  const total = accounts.pageOf(first)[accounts.offsetOf(first) + HotWord.total]!;
+  const total = accounts.wordOf(first, HotWord.total);
   return accounts.totals.words[total + TotalRowWord.accounts]!;
 }
 

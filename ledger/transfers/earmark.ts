@@ -1,5 +1,6 @@
-import { isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
+import { hasOpenFlag, isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
 import { isUnnamed } from '../doubt.ts';
+import { flagsOf, hasAny, ledgerOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { CrossingKind, OpenFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
@@ -22,7 +23,7 @@ export function earmark(state: LedgerState, place: OpenPlace): void {
   const row = state.channels.pool.offsetOf(place);
   const record = row + OpenRowWord.record;
   const openFlags = openFlagsOf(words, row);
-  const hasMoney = (openFlags & OpenFlag.noMoney) === 0;
+  const hasMoney = !hasAny(openFlags, OpenFlag.noMoney);
   const hasDebit = hasMoney && state.debitUnitOf(words, record) === state.unit;
   const hasCredit = hasMoney && state.creditUnitOf(words, record) === state.unit;
   // What is going to be booked on a clearing account must still fit there.
@@ -30,7 +31,7 @@ export function earmark(state: LedgerState, place: OpenPlace): void {
     (hasDebit || hasCredit) &&
     !isResolution(words, row) &&
     kindOf(words, row) !== CrossingKind.transfer &&
-    !(openFlags & OpenFlag.doomed);
+    !hasAny(openFlags, OpenFlag.doomed);
   const debit = hasDebit || clears ? needSide(state, words, row, true) : NO_ACCOUNT;
   const credit = hasCredit || clears ? needSide(state, words, row, false) : NO_ACCOUNT;
   earmarkOn(state, place, debit, credit);
@@ -66,7 +67,7 @@ export function accountOfSide(
   const unit = isDebit ? state.debitUnitOf(record, at) : state.creditUnitOf(record, at);
   return unit === state.unit
     ? state.accounts.find(record, at + (isDebit ? W.debitAccountId : W.creditAccountId))
-    : needClearing(state, record[at + W.ledger]!, unit, clearing);
+    : needClearing(state, ledgerOf(record, at), unit, clearing);
 }
 
 function needSide(
@@ -89,7 +90,7 @@ function change(state: LedgerState, place: OpenPlace, sign: 1 | -1): void {
   const record = row + OpenRowWord.record;
   const kind = kindOf(words, row);
   const hasId = isNewTransfer(kind) || kind === CrossingKind.chain;
-  if (hasId && !(openFlagsOf(words, row) & OpenFlag.noId)) {
+  if (hasId && !hasOpenFlag(words, row, OpenFlag.noId)) {
     if (sign === 1) ids.addOpen(ids.hashOf(words, record + W.id), place);
     else ids.removeOpen(words, record + W.id);
     if (isUnnamed(words, record)) ids.searched[sign === 1 ? 'add' : 'remove'](place);
@@ -124,28 +125,28 @@ function changeSide(
   const side = isDebit ? DEBIT : CREDIT;
   const kind = kindOf(words, row);
   const openFlags = openFlagsOf(words, row);
-  const flags = words[record + W.codeAndFlags]! >>> 16;
+  const flags = flagsOf(words, record);
   const amount = record + W.amount;
   counts[at + E.sides]! += sign;
-  if ((flags & side.blocking) !== 0) counts[at + E.closers]! += sign;
+  if (hasAny(flags, side.blocking)) counts[at + E.closers]! += sign;
   if (kind === CrossingKind.transfer || (kind === CrossingKind.chain && resolves(words, record))) {
     // The amount is pending already, and may be posted or given back.
     const pending = kind === CrossingKind.transfer ? amount : row + OpenRowWord.released;
     earmarks.move(at + E.raisesDebitRoom, sign, words, pending);
     earmarks.move(at + E.raisesCreditRoom, sign, words, pending);
   } else if (kind === CrossingKind.expiry || kind === CrossingKind.resolution) {
-    if ((openFlags & OpenFlag.untold) !== 0) {
+    if (hasAny(openFlags, OpenFlag.untold)) {
       earmarks.move(at + side.lowers, sign, words, amount);
-      if ((flags & side.closing) !== 0) counts[at + E.closers]! += sign;
+      if (hasAny(flags, side.closing)) counts[at + E.closers]! += sign;
     }
   } else {
     counts[at + E.newSides]! += sign;
     earmarks.move(at + side.lowers, sign, words, amount);
     if (!state.accounts.isClearing(handle)) {
-      const mayPost = !(flags & TransferFlag.pending) && !(openFlags & OpenFlag.doomed);
+      const mayPost = !hasAny(flags, TransferFlag.pending) && !hasAny(openFlags, OpenFlag.doomed);
       if (mayPost) earmarks.move(at + (isDebit ? CREDIT : DEBIT).raises, sign, words, amount);
-      if ((flags & side.closing) !== 0) counts[at + E.closers]! += sign;
-      if ((flags & side.balancing) !== 0) {
+      if (hasAny(flags, side.closing)) counts[at + E.closers]! += sign;
+      if (hasAny(flags, side.balancing)) {
         const isWhole = equal(words, amount, words, row + OpenRowWord.requested);
         counts[at + (isWhole ? side.floors : E.sweeps)]! += sign;
       }

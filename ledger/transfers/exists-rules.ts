@@ -1,14 +1,28 @@
 import { BLOCKED } from '../block.ts';
+import {
+  codeOf,
+  flagsOf,
+  hasAny,
+  hasFlag,
+  isPost,
+  ledgerOf,
+  lowHalf,
+  timeoutOf,
+} from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { AccountFlag, AccountWord, RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
-import { HotWord } from '../state/account-store.ts';
+import { balances } from '../row-kind.ts';
+import { accountFlagsAt, accountHas, HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { AccountStatus, TransferStatus } from '../status.ts';
 import { equal, greater, isMax, isZero } from '../u128.ts';
+import { equalU64, isZeroU64 } from '../words.ts';
 
-const CLOSED = AccountFlag.closed << 16;
-const BALANCING = (TransferFlag.balancingDebit | TransferFlag.balancingCredit) << 16;
+const W = TransferWord;
+const S = TransferStatus;
+/** The account flags that transfers set and clear after the account was created. */
+const CHANGING_FLAGS = AccountFlag.closed | BLOCKED;
 
 /**
  * Compares an event with the stored record of its id; the first difference names the status. Posts
@@ -20,37 +34,23 @@ export function existingTransferStatus(
   stored: Uint32Array,
   s: number,
 ): number {
-  const W = TransferWord;
   const head = existingHeadStatus(event, e, stored, s);
-  if (head !== TransferStatus.exists) return head;
-  if (!equal(event, e + W.debitAccountId, stored, s + W.debitAccountId)) {
-    return TransferStatus.exists_with_different_debit_account_id;
-  }
-  if (!equal(event, e + W.creditAccountId, stored, s + W.creditAccountId)) {
-    return TransferStatus.exists_with_different_credit_account_id;
-  }
-  // A balancing transfer asks for an upper bound: what it booked is no less than what it could book
-  // now.
-  const amountFits =
-    (event[e + W.codeAndFlags]! & BALANCING) !== 0
-      ? !greater(stored, s + W.amount, event, e + W.amount)
-      : equal(event, e + W.amount, stored, s + W.amount);
-  if (!amountFits) return TransferStatus.exists_with_different_amount;
-  if (!equal(event, e + W.userData128, stored, s + W.userData128)) {
-    return TransferStatus.exists_with_different_user_data_128;
-  }
-  if (differs64(event, e + W.userData64, stored, s + W.userData64)) {
-    return TransferStatus.exists_with_different_user_data_64;
+  if (head !== S.exists) return head;
+  const differs = (field: number) => !equal(event, e + field, stored, s + field);
+  if (differs(W.debitAccountId)) return S.exists_with_different_debit_account_id;
+  if (differs(W.creditAccountId)) return S.exists_with_different_credit_account_id;
+  // A balancing transfer's amount is an upper bound, so any amount that covers the booked one fits.
+  const isBelowBooked = greater(stored, s + W.amount, event, e + W.amount);
+  if (balances(event, e) ? isBelowBooked : differs(W.amount)) return S.exists_with_different_amount;
+  if (differs(W.userData128)) return S.exists_with_different_user_data_128;
+  if (!equalU64(event, e + W.userData64, stored, s + W.userData64)) {
+    return S.exists_with_different_user_data_64;
   }
   if (event[e + W.userData32] !== stored[s + W.userData32]) {
-    return TransferStatus.exists_with_different_user_data_32;
+    return S.exists_with_different_user_data_32;
   }
-  if (event[e + W.ledger] !== stored[s + W.ledger]) {
-    return TransferStatus.exists_with_different_ledger;
-  }
-  return event[e + W.codeAndFlags] === stored[s + W.codeAndFlags]
-    ? TransferStatus.exists
-    : TransferStatus.exists_with_different_code;
+  if (ledgerOf(event, e) !== ledgerOf(stored, s)) return S.exists_with_different_ledger;
+  return codeOf(event, e) === codeOf(stored, s) ? S.exists : S.exists_with_different_code;
 }
 
 /**
@@ -62,17 +62,14 @@ export function existingHeadStatus(
   stored: Uint32Array,
   s: number,
 ): number {
-  const W = TransferWord;
-  const flags = (event[e + W.codeAndFlags]! ^ stored[s + W.codeAndFlags]!) >>> 16;
+  const flags = flagsOf(event, e) ^ flagsOf(stored, s);
   // If both have a note, the gateway compares the two.
-  if (flags === TransferFlag.noted) return TransferStatus.exists_with_different_note;
-  if (flags !== 0) return TransferStatus.exists_with_different_flags;
+  if (flags === TransferFlag.noted) return S.exists_with_different_note;
+  if (flags !== 0) return S.exists_with_different_flags;
   if (!equal(event, e + W.pendingId, stored, s + W.pendingId)) {
-    return TransferStatus.exists_with_different_pending_id;
+    return S.exists_with_different_pending_id;
   }
-  return event[e + W.timeout] === stored[s + W.timeout]
-    ? TransferStatus.exists
-    : TransferStatus.exists_with_different_timeout;
+  return timeoutOf(event, e) === timeoutOf(stored, s) ? S.exists : S.exists_with_different_timeout;
 }
 
 /**
@@ -87,37 +84,29 @@ export function existingResolutionStatus(
   pending: Uint32Array,
   p: number,
 ): number {
-  const W = TransferWord;
   const differs128 = (word: number) => {
     const given = isZero(event, e + word) ? pending : event;
     return !equal(given, (given === event ? e : p) + word, stored, s + word);
   };
-  if (differs128(W.debitAccountId)) return TransferStatus.exists_with_different_debit_account_id;
-  if (differs128(W.creditAccountId)) return TransferStatus.exists_with_different_credit_account_id;
-  const isPost = (event[e + W.codeAndFlags]! & (TransferFlag.postPendingTransfer << 16)) !== 0;
-  const wholeAmount = isPost ? isMax(event, e + W.amount) : isZero(event, e + W.amount);
+  if (differs128(W.debitAccountId)) return S.exists_with_different_debit_account_id;
+  if (differs128(W.creditAccountId)) return S.exists_with_different_credit_account_id;
+  const wholeAmount = isPost(event, e) ? isMax(event, e + W.amount) : isZero(event, e + W.amount);
   const amountWords = wholeAmount ? pending : event;
   if (!equal(amountWords, (wholeAmount ? p : e) + W.amount, stored, s + W.amount)) {
-    return TransferStatus.exists_with_different_amount;
+    return S.exists_with_different_amount;
   }
-  if (differs128(W.userData128)) return TransferStatus.exists_with_different_user_data_128;
-  const has64 = (event[e + W.userData64]! | event[e + W.userData64 + 1]!) !== 0;
-  if (
-    differs64(has64 ? event : pending, (has64 ? e : p) + W.userData64, stored, s + W.userData64)
-  ) {
-    return TransferStatus.exists_with_different_user_data_64;
+  if (differs128(W.userData128)) return S.exists_with_different_user_data_128;
+  const [from64, f] = isZeroU64(event, e + W.userData64) ? [pending, p] : [event, e];
+  if (!equalU64(from64, f + W.userData64, stored, s + W.userData64)) {
+    return S.exists_with_different_user_data_64;
   }
   const userData32 = event[e + W.userData32]! || pending[p + W.userData32]!;
-  if (userData32 !== stored[s + W.userData32]) {
-    return TransferStatus.exists_with_different_user_data_32;
-  }
-  const ledger = event[e + W.ledger]!;
-  if (ledger !== 0 && ledger !== stored[s + W.ledger]) {
-    return TransferStatus.exists_with_different_ledger;
-  }
-  const code = event[e + W.codeAndFlags]! & 0xffff;
-  const same = code === 0 || code === (stored[s + W.codeAndFlags]! & 0xffff);
-  return same ? TransferStatus.exists : TransferStatus.exists_with_different_code;
+  if (userData32 !== stored[s + W.userData32]) return S.exists_with_different_user_data_32;
+  const ledger = ledgerOf(event, e);
+  if (ledger !== 0 && ledger !== ledgerOf(stored, s)) return S.exists_with_different_ledger;
+  const code = codeOf(event, e);
+  const same = code === 0 || code === codeOf(stored, s);
+  return same ? S.exists : S.exists_with_different_code;
 }
 
 /**
@@ -133,43 +122,37 @@ export function existingAccountStatus(
   const W = AccountWord;
   const page = accounts.pageOf(handle);
   const row = accounts.offsetOf(handle);
-  const passing = CLOSED | (BLOCKED << 16);
-  const code = (event[e + W.codeAndFlags]! ^ page[row + HotWord.codeAndFlags]!) & ~passing;
-  if (code >>> 16 !== 0) return AccountStatus.exists_with_different_flags;
-  const isAskedClosed = (event[e + W.codeAndFlags]! & CLOSED) !== 0;
+  const differing = flagsOf(event, e) ^ accountFlagsAt(page, row);
+  if (hasAny(differing, ~CHANGING_FLAGS)) return AccountStatus.exists_with_different_flags;
+  const isAskedClosed = hasFlag(event, e, AccountFlag.closed);
   if (ruleVersion >= RuleVersion.closedFirst && isAskedClosed !== wasClosedFirst(page, row)) {
     return AccountStatus.exists_with_different_flags;
   }
   if (!accounts.hasUserData128(handle, event, e + W.userData128)) {
     return AccountStatus.exists_with_different_user_data_128;
   }
-  if (differs64(event, e + W.userData64, page, row + HotWord.userData64)) {
+  if (!equalU64(event, e + W.userData64, page, row + HotWord.userData64)) {
     return AccountStatus.exists_with_different_user_data_64;
   }
   if (event[e + W.userData32] !== accounts.userData32Of(handle)) {
     return AccountStatus.exists_with_different_user_data_32;
   }
-  if (event[e + W.ledger] !== page[row + HotWord.ledger]) {
+  if (ledgerOf(event, e) !== accounts.ledgerOf(handle)) {
     return AccountStatus.exists_with_different_ledger;
   }
-  return code === 0 ? AccountStatus.exists : AccountStatus.exists_with_different_code;
+  const isSameCode = codeOf(event, e) === lowHalf(page[row + HotWord.codeAndFlags]!);
+  return isSameCode ? AccountStatus.exists : AccountStatus.exists_with_different_code;
 }
 
 /**
  * Only a transfer closes an account later, and none can touch one that was closed from the start.
  */
 export function wasClosedFirst(page: Uint32Array, row: number): boolean {
-  const isClosed = (page[row + HotWord.codeAndFlags]! & CLOSED) !== 0;
-  const latest = row + HotWord.latestTransfer;
-  return isClosed && (page[latest]! | page[latest + 1]!) === 0;
-}
-
-function differs64(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
-  return a[aAt] !== b[bAt] || a[aAt + 1] !== b[bAt + 1];
+  return accountHas(page, row, AccountFlag.closed) && isZeroU64(page, row + HotWord.latestTransfer);
 }
 
 /** Answers an id that is burnt, retired or archived. */
 export function statusWithoutRow(known: IdStatus): number {
-  if (known === IdStatus.failed) return TransferStatus.id_already_failed;
-  return known === IdStatus.retired ? TransferStatus.id_too_old : TransferStatus.exists_archived;
+  if (known === IdStatus.failed) return S.id_already_failed;
+  return known === IdStatus.retired ? S.id_too_old : S.exists_archived;
 }

@@ -1,12 +1,6 @@
+import { isPending, timeoutOf } from '../fields.ts';
 import { invariant } from '../invariant.ts';
-import {
-  CrossingKind,
-  OpenFlag,
-  PendingState,
-  RowKind,
-  TransferFlag,
-  TransferWord,
-} from '../layout.ts';
+import { CrossingKind, OpenFlag, PendingState, RowKind, TransferWord } from '../layout.ts';
 import { clearingOf, otherUnitOf, rowKindOf, rowKindOn } from '../row-kind.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus } from '../status.ts';
@@ -27,9 +21,9 @@ export function expire(state: LedgerState, words: Uint32Array, at: number, event
   invariant(isFound, 'what is to expire was never booked');
   const pending = ids.foundWords;
   const p = ids.foundAt;
-  const flags = pending[p + TransferWord.codeAndFlags]! >>> 16;
-  const timeout = pending[p + TransferWord.timeout]!;
-  invariant((flags & TransferFlag.pending) !== 0 && timeout !== 0, 'what is to expire never does');
+
+  const timeout = timeoutOf(pending, p);
+  invariant(isPending(pending, p) && timeout !== 0, 'what is to expire never does');
   if (ids.stateOf(pending, p) !== PendingState.pending) return InternalStatus.not_expired;
   const timestamp = p + TransferWord.timestamp;
   deadline.set(pending[timestamp]!, pending[timestamp + 1]!, timeout);

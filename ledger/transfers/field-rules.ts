@@ -1,4 +1,5 @@
 import { BLOCKING, BLOCKING_SIDES, blockingIn } from '../block.ts';
+import { BALANCING, CLOSING, codeOf, hasAll, hasAny, ledgerOf, timeoutOf } from '../fields.ts';
 import { RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
 import { isSpreadId } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -7,10 +8,11 @@ import { equal, isHighHalfMax, isMax, isZero } from '../u128.ts';
 import { OK } from './amount-rules.ts';
 import { timestampStatus } from './import-rules.ts';
 
+const W = TransferWord;
+const S = TransferStatus;
 const F = TransferFlag;
 const KNOWN_FLAGS = 0x1ff;
-const CLOSES = F.closingDebit | F.closingCredit;
-const NOT_OF_BLOCKS = CLOSES | F.balancingDebit | F.balancingCredit | F.imported | F.overdrawing;
+const NOT_OF_BLOCKS = CLOSING | BALANCING | F.imported | F.overdrawing;
 
 /** No account of a client can have that id. */
 export function isNobodys(words: Uint32Array, at: number): boolean {
@@ -24,66 +26,56 @@ export function statusOfHead(
   at: number,
   flags: number,
 ): number {
-  const W = TransferWord;
-  const isImported = (flags & F.imported) !== 0;
-  const lo = words[at + W.timestamp]!;
-  const hi = words[at + W.timestamp + 1]!;
-  const timestamp = timestampStatus(state, isImported, lo, hi, TransferStatus);
+  const timestamp = timestampStatus(state, words, at, hasAny(flags, F.imported), S);
   if (timestamp !== OK) return timestamp;
   const overdrawing = state.ruleVersion >= RuleVersion.overdrawing ? F.overdrawing : 0;
-  if (
-    (flags & ~(KNOWN_FLAGS | state.notedFlag | blockingIn(state.ruleVersion) | overdrawing)) !==
-    0
-  )
-    return TransferStatus.reserved_flag;
-  if (isZero(words, at + W.id)) return TransferStatus.id_must_not_be_zero;
-  if (isMax(words, at + W.id)) return TransferStatus.id_must_not_be_int_max;
+  const known = KNOWN_FLAGS | state.notedFlag | blockingIn(state.ruleVersion) | overdrawing;
+  if (hasAny(flags, ~known)) return S.reserved_flag;
+  if (isZero(words, at + W.id)) return S.id_must_not_be_zero;
+  if (isMax(words, at + W.id)) return S.id_must_not_be_int_max;
   return OK;
 }
 
 /** Tests what the record alone decides. Ids of clearing accounts count as 2^128 - 1. */
 export function statusOfFields(words: Uint32Array, at: number, flags: number): number {
-  const W = TransferWord;
   const debit = at + W.debitAccountId;
   const credit = at + W.creditAccountId;
-  const isBlock = (flags & BLOCKING) !== 0;
-  if (excludeEachOther(flags)) return TransferStatus.flags_are_mutually_exclusive;
-  if (isZero(words, debit)) return TransferStatus.debit_account_id_must_not_be_zero;
-  if (isHighHalfMax(words, debit)) return TransferStatus.debit_account_id_must_not_be_int_max;
-  if (isZero(words, credit)) return TransferStatus.credit_account_id_must_not_be_zero;
-  if (isHighHalfMax(words, credit)) return TransferStatus.credit_account_id_must_not_be_int_max;
-  if (equal(words, debit, words, credit)) return TransferStatus.accounts_must_be_different;
-  if (!isZero(words, at + W.pendingId)) return TransferStatus.pending_id_must_be_zero;
-  if ((flags & F.pending) === 0) {
-    if (words[at + W.timeout] !== 0) return TransferStatus.timeout_reserved_for_pending_transfer;
-    if ((flags & CLOSES) !== 0) return TransferStatus.closing_transfer_must_be_pending;
+
+  if (excludeEachOther(flags)) return S.flags_are_mutually_exclusive;
+  if (isZero(words, debit)) return S.debit_account_id_must_not_be_zero;
+  if (isHighHalfMax(words, debit)) return S.debit_account_id_must_not_be_int_max;
+  if (isZero(words, credit)) return S.credit_account_id_must_not_be_zero;
+  if (isHighHalfMax(words, credit)) return S.credit_account_id_must_not_be_int_max;
+  if (equal(words, debit, words, credit)) return S.accounts_must_be_different;
+  if (!isZero(words, at + W.pendingId)) return S.pending_id_must_be_zero;
+  if (!hasAny(flags, F.pending)) {
+    if (timeoutOf(words, at) !== 0) return S.timeout_reserved_for_pending_transfer;
+    if (hasAny(flags, CLOSING)) return S.closing_transfer_must_be_pending;
   }
-  const block = isBlock ? statusOfBlock(words, at, flags) : OK;
+  const block = hasAny(flags, BLOCKING) ? statusOfBlock(words, at, flags) : OK;
   if (block !== OK) return block;
-  if (words[at + W.ledger] === 0) return TransferStatus.ledger_must_not_be_zero;
-  if ((words[at + W.codeAndFlags]! & 0xffff) === 0) return TransferStatus.code_must_not_be_zero;
+  if (ledgerOf(words, at) === 0) return S.ledger_must_not_be_zero;
+  if (codeOf(words, at) === 0) return S.code_must_not_be_zero;
   const isOfSpread =
-    ((flags & (F.balancingDebit | F.closingDebit)) !== 0 && isSpreadId(words, debit)) ||
-    ((flags & (F.balancingCredit | F.closingCredit)) !== 0 && isSpreadId(words, credit));
-  return isOfSpread ? TransferStatus.spread_account_must_not_balance_or_close : OK;
+    (hasAny(flags, F.balancingDebit | F.closingDebit) && isSpreadId(words, debit)) ||
+    (hasAny(flags, F.balancingCredit | F.closingCredit) && isSpreadId(words, credit));
+  return isOfSpread ? S.spread_account_must_not_balance_or_close : OK;
 }
 
 function excludeEachOther(flags: number): boolean {
-  if ((flags & BLOCKING) === 0)
-    return (flags & F.overdrawing) !== 0 && (flags & F.balancingDebit) !== 0;
-  const others = flags & F.blockingAmount ? NOT_OF_BLOCKS | BLOCKING_SIDES : NOT_OF_BLOCKS;
-  return (flags & others) !== 0;
+  if (!hasAny(flags, BLOCKING)) return hasAll(flags, F.overdrawing | F.balancingDebit);
+  const others = hasAny(flags, F.blockingAmount) ? NOT_OF_BLOCKS | BLOCKING_SIDES : NOT_OF_BLOCKS;
+  return hasAny(flags, others);
 }
 
 function statusOfBlock(words: Uint32Array, at: number, flags: number): number {
-  const { amount, debitAccountId, creditAccountId } = TransferWord;
-  const ofAmount = (flags & F.blockingAmount) !== 0;
-  if ((flags & F.pending) === 0 || isZero(words, at + amount) === ofAmount) {
+  const ofAmount = hasAny(flags, F.blockingAmount);
+  if (!hasAny(flags, F.pending) || isZero(words, at + W.amount) === ofAmount) {
     return ofAmount
-      ? TransferStatus.amount_block_must_be_pending_and_positive
-      : TransferStatus.block_must_be_pending_and_zero;
+      ? S.amount_block_must_be_pending_and_positive
+      : S.block_must_be_pending_and_zero;
   }
   const isWrong =
-    isSpreadId(words, at + debitAccountId) || !isSpreadId(words, at + creditAccountId);
-  return isWrong ? TransferStatus.block_has_wrong_accounts : OK;
+    isSpreadId(words, at + W.debitAccountId) || !isSpreadId(words, at + W.creditAccountId);
+  return isWrong ? S.block_has_wrong_accounts : OK;
 }

@@ -1,3 +1,4 @@
+import { timeoutOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
@@ -20,14 +21,16 @@ export interface TimestampStatuses {
 /** Tests the timestamp and the flag `imported` of an event, in any batch. */
 export function timestampStatus(
   state: LedgerState,
+  words: Uint32Array,
+  at: number,
   isImported: boolean,
-  lo: number,
-  hi: number,
   S: TimestampStatuses,
 ): number {
   if (isImported !== state.isImport) {
     return isImported ? S.imported_event_not_expected : S.imported_event_expected;
   }
+  const lo = words[at + TransferWord.timestamp]!;
+  const hi = words[at + TransferWord.timestamp + 1]!;
   if (!isImported) return (lo | hi) === 0 ? OK : S.timestamp_must_be_zero;
   if ((lo | hi) === 0 || hi > 0x7fff_ffff) return S.imported_event_timestamp_out_of_range;
   return state.batchTime.isAfter(lo, hi) ? OK : S.imported_event_timestamp_must_not_advance;
@@ -109,9 +112,7 @@ export function importedTransferStatus(
   if (!postdates(state, words, timestampAt, credit)) {
     return TransferStatus.imported_event_timestamp_must_postdate_credit_account;
   }
-  return words[at + TransferWord.timeout] === 0
-    ? OK
-    : TransferStatus.imported_event_timeout_must_be_zero;
+  return timeoutOf(words, at) === 0 ? OK : TransferStatus.imported_event_timeout_must_be_zero;
 }
 
 function postdates(

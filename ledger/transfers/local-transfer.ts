@@ -25,169 +25,66 @@
  * changes a row must look there too. docs/develop/transfers.md describes the rules for users.
  */
 
-import { BLOCKING, PAST_LIMIT } from '../block.ts';
+import { isBlocking } from '../block.ts';
+import { isPending, ledgerOf, timeoutOf } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
-import { RowKind, TransferFlag, TransferWord } from '../layout.ts';
-import { HotWord } from '../state/account-store.ts';
+import { NO_ACCOUNT } from '../handle.ts';
+import { invariant } from '../invariant.ts';
+import { RowKind, TransferWord } from '../layout.ts';
+import { balances, isImported, resolves } from '../row-kind.ts';
 import type { LedgerState } from '../state/state.ts';
-import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
-import { copy, equal } from '../u128.ts';
-import { copyRecord } from '../words.ts';
-import {
-  balanceCredit,
-  balanceDebit,
-  creditLimitStatus,
-  debitLimitStatus,
-  OK,
-  overflowStatus,
-} from './amount-rules.ts';
-import { admissionStatus, setBlock } from './block-rules.ts';
+import { CREATED, TransferStatus } from '../status.ts';
+import { equal } from '../u128.ts';
+import { limitToBalance, OK } from './amount-rules.ts';
+import { setBlock } from './block-rules.ts';
 import { importedTransferStatus } from './import-rules.ts';
-import {
-  addToColumn,
-  bookTransfer,
-  notePending,
-  noteRequested,
-  rowTime,
-  setClosed,
-} from './posting.ts';
-import { mustWait } from './undecided.ts';
+import { applyToAccounts, bookTransfer, notePending, noteRequested, rowTime } from './posting.ts';
+import { statusOfSide } from './side-rules.ts';
 
-const F = TransferFlag;
-const BALANCES = F.balancingDebit | F.balancingCredit;
+const W = TransferWord;
+const S = TransferStatus;
 
-/** Books a transfer whose accounts are both here, if all rules allow it. */
+/**
+ * Checks the account rules for a new transfer whose accounts are both in this unit, and books it if
+ * they pass. Returns its status. The caller has checked the record's fields and looked up its id.
+ */
 export function bookHere(
   state: LedgerState,
-  words: Uint32Array,
-  at: number,
-  flags: number,
+  event: Uint32Array,
+  eventAt: number,
   debit: AccountHandle,
   credit: AccountHandle,
 ): number {
-  const debitPage = state.earmarks.pageOf(debit, 'debit');
-  const debitAt = state.earmarks.offsetOf(debit);
-  const creditPage = state.earmarks.pageOf(credit, 'credit');
-  const creditAt = state.earmarks.offsetOf(credit);
-  const ledger = debitPage[debitAt + HotWord.ledger];
-  if (ledger !== creditPage[creditAt + HotWord.ledger]) {
-    return TransferStatus.accounts_must_have_the_same_ledger;
-  }
-  if (ledger !== words[at + TransferWord.ledger]) {
-    return TransferStatus.transfer_must_have_the_same_ledger_as_accounts;
-  }
-  if ((flags & F.imported) !== 0) {
-    const imported = importedTransferStatus(state, words, at, debit, credit);
-    if (imported !== OK) return imported;
-  }
-  let amountWords = words;
-  let amountAt = at + TransferWord.amount;
-  if ((flags & BALANCES) !== 0) {
-    amountWords = state.amount;
-    copy(words, amountAt, amountWords, 0);
-    copy(words, amountAt, state.asked, 0);
-    amountAt = 0;
-    if ((flags & F.balancingDebit) !== 0) balanceDebit(amountWords, debitPage, debitAt);
-    if ((flags & F.balancingCredit) !== 0) balanceCredit(amountWords, creditPage, creditAt);
-  }
-  if (mustWait(state, flags, debit, credit, amountWords, amountAt)) return InternalStatus.undecided;
-  const admission = admissionStatus(
-    debitPage,
-    debitAt,
-    creditPage,
-    creditAt,
-    flags,
-    amountWords,
-    amountAt,
-  );
-  if (admission !== OK) return admission;
-  const isPending = (flags & F.pending) !== 0;
-  const overflow = overflowStatus(
-    debitPage,
-    debitAt,
-    creditPage,
-    creditAt,
-    amountWords,
-    amountAt,
-    isPending,
-  );
-  if (overflow !== OK) return overflow;
-  if (isPending && !setDeadline(state, words, at, flags)) return TransferStatus.overflows_timeout;
-  const debitLimit = debitLimitStatus(debitPage, debitAt, amountWords, amountAt);
-  if (debitLimit !== OK && (flags & PAST_LIMIT) === 0) return debitLimit;
-  const creditLimit = creditLimitStatus(creditPage, creditAt, amountWords, amountAt);
-  if (creditLimit !== OK) return creditLimit;
-  if (state.chain.open) {
-    state.chain.save(state, debit);
-    state.chain.save(state, credit);
-  }
-  if (flags === 0) bookPlain(state, words, at, debit, credit);
-  else book(state, words, at, flags, debit, credit, amountWords, amountAt);
-  state.outcome.debit = debit;
-  state.outcome.credit = credit;
+  const { accounts, chain, ids, outcome, time } = state;
+  invariant(debit !== NO_ACCOUNT && credit !== NO_ACCOUNT, 'a local transfer lacks an account');
+  invariant(debit !== credit, 'a transfer from an account to itself passed the field rules');
+  invariant(!resolves(event, eventAt), 'a post or void is booked as a new transfer');
+  invariant(!state.prepares, 'a local transfer is to wait for the decision of another unit');
+
+  const ledger = accounts.ledgerOf(debit);
+  if (ledger !== accounts.ledgerOf(credit)) return S.accounts_must_have_the_same_ledger;
+  if (ledger !== ledgerOf(event, eventAt)) return S.transfer_must_have_the_same_ledger_as_accounts;
+  const isImport = isImported(event, eventAt);
+  const imported = isImport ? importedTransferStatus(state, event, eventAt, debit, credit) : OK;
+  if (imported !== OK) return imported;
+
+  const isBalancing = balances(event, eventAt);
+  if (isBalancing) limitToBalance(state, event, eventAt, debit, credit);
+  const words = isBalancing ? state.stored : event;
+  const at = isBalancing ? 0 : eventAt;
+  const status = statusOfSide(state, words, at, time.lo, time.hi, debit, credit);
+  if (status !== OK) return status;
+
+  chain.save(state, debit);
+  chain.save(state, credit);
+  applyToAccounts(state, words, at, debit, credit);
+  if (isImport) outcome.takeTimestamp(words, at + W.timestamp);
+  const bookedAt = rowTime(state, isImport);
+  bookTransfer(state, words, at, ids.hash, debit, credit, RowKind.both, 0, bookedAt);
+  if (isBalancing && !equal(state.amount, 0, state.asked, 0)) noteRequested(state, state.asked, 0);
+  if (isPending(words, at)) notePending(state, timeoutOf(words, at) !== 0);
+  if (isBlocking(words, at)) setBlock(state);
+  outcome.debit = debit;
+  outcome.credit = credit;
   return CREATED;
-}
-
-/** Returns false if the deadline is past the end of time. */
-function setDeadline(state: LedgerState, words: Uint32Array, at: number, flags: number): boolean {
-  const timeout = words[at + TransferWord.timeout]!;
-  if (timeout === 0 || (flags & F.imported) !== 0) return true;
-  return state.deadline.set(state.time.lo, state.time.hi, timeout);
-}
-
-function bookPlain(
-  state: LedgerState,
-  words: Uint32Array,
-  at: number,
-  debit: AccountHandle,
-  credit: AccountHandle,
-): void {
-  const amountAt = at + TransferWord.amount;
-  addToColumn(state, debit, HotWord.debitsPosted, words, amountAt);
-  addToColumn(state, credit, HotWord.creditsPosted, words, amountAt);
-  bookTransfer(state, words, at, state.ids.hash, debit, credit, RowKind.both, 0, state.time);
-}
-
-function book(
-  state: LedgerState,
-  words: Uint32Array,
-  at: number,
-  flags: number,
-  debit: AccountHandle,
-  credit: AccountHandle,
-  amount: Uint32Array,
-  amountAt: number,
-): void {
-  const isPending = (flags & F.pending) !== 0;
-  const debitColumn = isPending ? HotWord.debitsPending : HotWord.debitsPosted;
-  const creditColumn = isPending ? HotWord.creditsPending : HotWord.creditsPosted;
-  addToColumn(state, debit, debitColumn, amount, amountAt);
-  addToColumn(state, credit, creditColumn, amount, amountAt);
-  if ((flags & F.closingDebit) !== 0) setClosed(state, debit, true);
-  if ((flags & F.closingCredit) !== 0) setClosed(state, credit, true);
-  const { outcome, stored } = state;
-  if ((flags & F.imported) !== 0) {
-    outcome.takeTimestamp(words, at + TransferWord.timestamp);
-  }
-  const { timestampLo: lo, timestampHi: hi } = outcome;
-  copyRecord(words, at, stored, 0);
-  copy(amount, amountAt, stored, TransferWord.amount);
-  stored[TransferWord.timestamp] = lo;
-  stored[TransferWord.timestamp + 1] = hi;
-  bookTransfer(
-    state,
-    stored,
-    0,
-    state.ids.hash,
-    debit,
-    credit,
-    RowKind.both,
-    0,
-    rowTime(state, (flags & F.imported) !== 0),
-  );
-  if (!equal(stored, TransferWord.amount, words, at + TransferWord.amount)) {
-    noteRequested(state, words, at + TransferWord.amount);
-  }
-  if (isPending) notePending(state, stored[TransferWord.timeout] !== 0);
-  if ((flags & BLOCKING) !== 0) setBlock(state);
 }

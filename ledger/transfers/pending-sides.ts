@@ -1,4 +1,5 @@
 import { BLOCKING } from '../block.ts';
+import { flagsOf, hasAny, ledgerOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { OpenRowWord, RowKind, TransferFlag, TransferWord } from '../layout.ts';
@@ -37,14 +38,10 @@ function accountOf(
   idWord: number,
   clearingLeg: number,
 ): AccountHandle {
+  const ledger = ledgerOf(pending, p);
   const account =
     rowKindOf(pending, p) === clearingLeg
-      ? findClearing(
-          state,
-          pending[p + TransferWord.ledger]!,
-          otherUnitOf(pending, p),
-          clearingOf(pending, p),
-        )
+      ? findClearing(state, ledger, otherUnitOf(pending, p), clearingOf(pending, p))
       : state.accounts.find(pending, p + idWord);
   invariant(account !== NO_ACCOUNT, 'a pending transfer lost an account');
   return account;
@@ -66,10 +63,10 @@ export function release(
   takeFromColumn(state, debit, HotWord.debitsPending, pending, reserved);
   takeFromColumn(state, credit, HotWord.creditsPending, pending, reserved);
   if (!reopens) return;
-  const flags = pending[p + TransferWord.codeAndFlags]! >>> 16;
-  if ((flags & F.closingDebit) !== 0) setClosed(state, debit, false);
-  if ((flags & F.closingCredit) !== 0) setClosed(state, credit, false);
-  if ((flags & BLOCKING) !== 0) liftBlock(state, pending, p);
+  const flags = flagsOf(pending, p);
+  if (hasAny(flags, F.closingDebit)) setClosed(state, debit, false);
+  if (hasAny(flags, F.closingCredit)) setClosed(state, credit, false);
+  if (hasAny(flags, BLOCKING)) liftBlock(state, pending, p);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { BLOCKED } from '../block.ts';
+import { codeOf, hasAny, hasFlag } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import {
@@ -9,9 +10,9 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
-import { HotWord } from '../state/account-store.ts';
+import { accountFlagsAt, HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
-import { addWithSum } from '../u128.ts';
+import { addWithSum, isBelow2To126, isMax, isZero } from '../u128.ts';
 import { copyRecord } from '../words.ts';
 import { creditLimitStatus, debitLimitStatus, OK } from './amount-rules.ts';
 import { addHistory } from './posting.ts';
@@ -19,24 +20,17 @@ import { mustWait } from './undecided.ts';
 
 const W = TransferWord;
 const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
-const SPECIAL_ACCOUNT = (AccountFlag.history | AccountFlag.closed | BLOCKED) << 16;
+const SPECIAL_ACCOUNT = AccountFlag.history | AccountFlag.closed | BLOCKED;
 
 /**
  * The event has a valid id, a code, and no flag, pending transfer, timeout or timestamp. It may have
  * a note, which is stored afterwards.
  */
 export function isPlain({ notedFlag }: LedgerState, words: Uint32Array, at: number): boolean {
-  const codeAndFlags = words[at + W.codeAndFlags]! & ~(notedFlag << 16);
-  const others =
-    words[at + W.pendingId]! |
-    words[at + W.pendingId + 1]! |
-    words[at + W.pendingId + 2]! |
-    words[at + W.pendingId + 3]! |
-    (words[at + W.timeout]! | words[at + W.timestamp]! | words[at + W.timestamp + 1]!);
-  if (codeAndFlags >>> 16 !== 0 || codeAndFlags === 0 || others !== 0) return false;
-  const idAny = words[at]! | words[at + 1]! | words[at + 2]! | words[at + 3]!;
-  const idAll = words[at]! & words[at + 1]! & words[at + 2]! & words[at + 3]!;
-  return idAny !== 0 && idAll !== -1;
+  if (hasFlag(words, at, ~notedFlag) || codeOf(words, at) === 0) return false;
+  const times = words[at + W.timeout]! | words[at + W.timestamp]! | words[at + W.timestamp + 1]!;
+  if (times !== 0 || !isZero(words, at + W.pendingId)) return false;
+  return !isZero(words, at + W.id) && !isMax(words, at + W.id);
 }
 
 /**
@@ -70,12 +64,10 @@ export function bookIfPlain(
   if (debitPage[d + HotWord.ledger] !== ledger || creditPage[c + HotWord.ledger] !== ledger) {
     return false;
   }
-  const flags = debitPage[d + HotWord.codeAndFlags]! | creditPage[c + HotWord.codeAndFlags]!;
-  if ((flags & SPECIAL_ACCOUNT) !== 0) return false;
-  if (
-    (debitPage[d + HotWord.earmarks]! | creditPage[c + HotWord.earmarks]! | state.earlier) !==
-    0
-  ) {
+  const flags = accountFlagsAt(debitPage, d) | accountFlagsAt(creditPage, c);
+  if (hasAny(flags, SPECIAL_ACCOUNT)) return false;
+  const earmarks = debitPage[d + HotWord.earmarks]! | creditPage[c + HotWord.earmarks]!;
+  if (earmarks !== 0 || state.earlier !== 0) {
     const amount = at + W.amount;
     if (!state.isSerializable || mustWait(state, 0, debit, credit, words, amount)) return false;
   }
@@ -85,7 +77,7 @@ export function bookIfPlain(
     creditPage[c + creditsPending + 3]! |
     creditPage[c + creditsPosted + 3]! |
     words[at + W.amount + 3]!;
-  if (high >>> 30 !== 0) return false;
+  if (!isBelow2To126(high)) return false;
   if (debitLimitStatus(debitPage, d, words, at + W.amount) !== OK) return false;
   if (creditLimitStatus(creditPage, c, words, at + W.amount) !== OK) return false;
   if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== IdStatus.none) return false;

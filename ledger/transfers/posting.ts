@@ -1,3 +1,4 @@
+import { flagsOf, hasAny, packHalves, timeoutOf } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import {
   AccountFlag,
@@ -11,18 +12,20 @@ import {
   RequestedRowWord,
   RowKind,
   TotalRowWord,
+  TransferFlag,
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
 import { rowKindOf } from '../row-kind.ts';
-import { HotWord } from '../state/account-store.ts';
+import { accountFlagsAt, accountHas, HotWord, setAccountFlags } from '../state/account-store.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import type { EventTime } from '../state/event-time.ts';
 import type { LedgerState } from '../state/state.ts';
 import { addWithSum, copy, subtract, takeFromSum } from '../u128.ts';
-import { copyRecord, copyWords } from '../words.ts';
+import { clearWords, copyRecord, copyWords } from '../words.ts';
 
-const HISTORY_FLAG = AccountFlag.history << 16;
+const W = TransferWord;
+const F = TransferFlag;
 
 /**
  * The sum of a column, which is given as its HotWord, stands here in a TOTAL row: sums have five
@@ -64,14 +67,38 @@ export function takeFromColumn(
   state.digest.column(page, at);
 }
 
+/**
+ * Books the new transfer at `at` on both accounts: adds its amount to their pending or posted
+ * balances, and closes the accounts that its flags name. A clearing account is never closed.
+ */
+export function applyToAccounts(
+  state: LedgerState,
+  record: Uint32Array,
+  at: number,
+  debit: AccountHandle,
+  credit: AccountHandle,
+): void {
+  const { accounts } = state;
+  const flags = flagsOf(record, at);
+  const isPending = hasAny(flags, F.pending);
+  const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
+  addToColumn(state, debit, isPending ? debitsPending : debitsPosted, record, at + W.amount);
+  addToColumn(state, credit, isPending ? creditsPending : creditsPosted, record, at + W.amount);
+  if (hasAny(flags, F.closingDebit) && !accounts.isClearing(debit)) setClosed(state, debit, true);
+  if (hasAny(flags, F.closingCredit) && !accounts.isClearing(credit)) {
+    setClosed(state, credit, true);
+  }
+}
+
 export function setClosed(state: LedgerState, handle: AccountHandle, closed: boolean): void {
   const page = state.accounts.pageOf(handle);
-  const at = state.accounts.offsetOf(handle) + HotWord.codeAndFlags;
-  const flag = AccountFlag.closed << 16;
-  page[at] = closed ? page[at]! | flag : page[at]! & ~flag;
+  const row = state.accounts.offsetOf(handle);
+  const others = accountFlagsAt(page, row) & ~AccountFlag.closed;
+  setAccountFlags(page, row, closed ? others | AccountFlag.closed : others);
+  const word = page[row + HotWord.codeAndFlags]!;
   // Older rules marked an earmarked account by the highest bit of this word, and so their digests.
   const isMarked = !state.isSerializable && state.earmarks.count(handle, EarmarkWord.newSides) > 0;
-  state.digest.mix(isMarked ? page[at]! | (1 << 31) : page[at]!);
+  state.digest.mix(isMarked ? word | (1 << 31) : word);
 }
 
 /**
@@ -146,9 +173,9 @@ export function bookRow(
   const rows = ids.rows.wordsOf(serial);
   const row = ids.rows.offsetOf(serial);
   copyRecord(record, recordAt, rows, row);
-  rows[row + TransferWord.timestamp] = outcome.timestampLo;
-  rows[row + TransferWord.timestamp + 1] = outcome.timestampHi;
-  rows[row + TransferRowWord.kind] = (otherUnit << 16) | leg;
+  rows[row + W.timestamp] = outcome.timestampLo;
+  rows[row + W.timestamp + 1] = outcome.timestampHi;
+  rows[row + TransferRowWord.kind] = packHalves(leg, otherUnit);
   rows[row + TransferRowWord.crc] = 0;
   rows[row + TransferRowWord.rowTimestamp] = time.lo;
   rows[row + TransferRowWord.rowTimestamp + 1] = time.hi;
@@ -193,7 +220,7 @@ function settle(
 ): void {
   if (page[account + HotWord.changed] === 0) state.accounts.markChanged(handle);
   const isNth = (page[account + HotWord.transferCount]! & (HISTORY_EVERY - 1)) === 0;
-  const isRecorded = (page[account + HotWord.codeAndFlags]! & HISTORY_FLAG) !== 0;
+  const isRecorded = accountHas(page, account, AccountFlag.history);
   if (isNth || isRecorded) addHistory(state, handle, page, account, time);
 }
 
@@ -229,8 +256,8 @@ export function notePendingSide(
   at: number,
   isHome: boolean,
 ): void {
-  const timeout = record[at + TransferWord.timeout]!;
-  const timestamp = at + TransferWord.timestamp;
+  const timeout = timeoutOf(record, at);
+  const timestamp = at + W.timestamp;
   const expires = timeout !== 0 && isHome;
   if (expires) state.deadline.set(record[timestamp]!, record[timestamp + 1]!, timeout);
   notePending(state, expires);
@@ -249,8 +276,7 @@ export function noteResolved(
   const timestamp = p + TransferRowWord.rowTimestamp;
   const lo = pending[timestamp]!;
   const hi = pending[timestamp + 1]!;
-  const expires =
-    pending[p + TransferWord.timeout] !== 0 && rowKindOf(pending, p) !== RowKind.creditSide;
+  const expires = timeoutOf(pending, p) !== 0 && rowKindOf(pending, p) !== RowKind.creditSide;
   const at = addPendingRow(state, lo, hi, to, expires);
   const { words } = state.pendings;
   words[at + PendingRowWord.resolved] = state.lastRowLo;
@@ -287,7 +313,6 @@ export function noteRequested(state: LedgerState, amount: Uint32Array, amountAt:
   const at = requested.offsetOf(serial);
   words[at + RequestedRowWord.timestamp] = state.lastRowLo;
   words[at + RequestedRowWord.timestamp + 1] = state.lastRowHi;
-  words[at + RequestedRowWord.timestamp + 2] = 0;
-  words[at + RequestedRowWord.timestamp + 3] = 0;
+  clearWords(words, at + RequestedRowWord.timestamp + 2, 2);
   copy(amount, amountAt, words, at + RequestedRowWord.amount);
 }

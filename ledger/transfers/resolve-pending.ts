@@ -1,6 +1,23 @@
 import { BLOCKING } from '../block.ts';
+import {
+  BALANCING,
+  CLOSING,
+  codeOf,
+  flagsOf,
+  hasAll,
+  hasAny,
+  hasFlag,
+  isPending,
+  isPost,
+  isVoid,
+  ledgerOf,
+  RESOLVING,
+  setCode,
+  timeoutOf,
+} from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
+import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
   OpenFlag,
@@ -16,7 +33,7 @@ import { noteRemainder } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
 import { copy, equal, greater, isMax, isZero } from '../u128.ts';
-import { copyRecord } from '../words.ts';
+import { copyRecord, copyU64, isZeroU64 } from '../words.ts';
 import { closedStatus, OK } from './amount-rules.ts';
 import { importedRegressStatus } from './import-rules.ts';
 import { creditOf, debitOf, release, tellResolution } from './pending-sides.ts';
@@ -30,17 +47,11 @@ import {
 } from './posting.ts';
 import { mustWait } from './undecided.ts';
 
+const W = TransferWord;
+const S = TransferStatus;
 const F = TransferFlag;
-const POST_AND_VOID = F.postPendingTransfer | F.voidPendingTransfer;
-/** This flag is in a record's codeAndFlags. */
-const POSTS = F.postPendingTransfer << 16;
-const EXCLUDED =
-  F.pending |
-  F.balancingDebit |
-  F.balancingCredit |
-  F.closingDebit |
-  F.closingCredit |
-  F.overdrawing;
+/** The flags that a post or void must not have. */
+const EXCLUDED = F.pending | BALANCING | CLOSING | F.overdrawing;
 /** A block is never posted, and never lifted in the past. */
 const NOT_OF_LIFTS = F.postPendingTransfer | F.imported;
 
@@ -56,15 +67,16 @@ export function resolvePending(
   flags: number,
   event: number,
 ): number {
+  invariant(hasAny(flags, RESOLVING), 'a new transfer is applied as a post or void');
   const { ids } = state;
   const hash = ids.hash;
   const fields = statusOfResolutionFields(words, at, flags);
   if (fields !== OK) return fields;
-  const known = ids.locatePending(words, at + TransferWord.pendingId, event);
+  const known = ids.locatePending(words, at + W.pendingId, event);
   // A crossing with that id is on its way: whether it becomes a transfer is not known yet.
   if (known === IdStatus.open) return InternalStatus.in_flight;
-  if (known === IdStatus.archived) return TransferStatus.pending_transfer_archived;
-  if (known !== IdStatus.row) return TransferStatus.pending_transfer_not_found;
+  if (known === IdStatus.archived) return S.pending_transfer_archived;
+  if (known !== IdStatus.row) return S.pending_transfer_not_found;
   const pending = ids.foundWords;
   const p = ids.foundAt;
   if (isPending(pending, p)) {
@@ -76,7 +88,7 @@ export function resolvePending(
   const status = statusOfResolution(state, words, at, flags, pending, p);
   if (status !== OK || state.prepares) return status;
   const { outcome } = state;
-  if ((flags & F.imported) !== 0) outcome.takeTimestamp(words, at + TransferWord.timestamp);
+  if (hasAny(flags, F.imported)) outcome.takeTimestamp(words, at + W.timestamp);
   bookResolution(state, words, at, hash, pending, p, 0);
   outcome.debit = debitOf(state, pending, p);
   if (rowKindOf(pending, p) === RowKind.debitSide) {
@@ -102,32 +114,26 @@ function statusAcrossUnits(
   p: number,
 ): number {
   const leg = rowKindOf(pending, p);
-  const isTooNew = (flags & F.imported) !== 0 && state.ruleVersion < RuleVersion.common;
+  const isTooNew = hasAny(flags, F.imported) && state.ruleVersion < RuleVersion.common;
   if (leg !== RowKind.both && (state.chain.open || isTooNew))
     return InternalStatus.not_across_units;
   // The home unit decides. Who names a debit account and came here named the wrong one, and is told
   // so.
   if (leg === RowKind.creditSide) {
-    return isZero(words, at + TransferWord.debitAccountId) ? InternalStatus.wrong_unit : OK;
+    return isZero(words, at + W.debitAccountId) ? InternalStatus.wrong_unit : OK;
   }
-  return state.resolving.has(pending, p + TransferWord.id) ? InternalStatus.in_flight : OK;
+  return state.resolving.has(pending, p + W.id) ? InternalStatus.in_flight : OK;
 }
 
 /** Tests what the record of a post or void alone decides. */
 export function statusOfResolutionFields(words: Uint32Array, at: number, flags: number): number {
-  const pendingId = at + TransferWord.pendingId;
-  const excluded = (flags & BLOCKING) === 0 ? EXCLUDED : EXCLUDED | NOT_OF_LIFTS;
-  if ((flags & POST_AND_VOID) === POST_AND_VOID || (flags & excluded) !== 0) {
-    return TransferStatus.flags_are_mutually_exclusive;
-  }
-  if (isZero(words, pendingId)) return TransferStatus.pending_id_must_not_be_zero;
-  if (isMax(words, pendingId)) return TransferStatus.pending_id_must_not_be_int_max;
-  if (equal(words, pendingId, words, at + TransferWord.id)) {
-    return TransferStatus.pending_id_must_be_different;
-  }
-  return words[at + TransferWord.timeout] === 0
-    ? OK
-    : TransferStatus.timeout_reserved_for_pending_transfer;
+  const pendingId = at + W.pendingId;
+  const excluded = hasAny(flags, BLOCKING) ? EXCLUDED | NOT_OF_LIFTS : EXCLUDED;
+  if (hasAll(flags, RESOLVING) || hasAny(flags, excluded)) return S.flags_are_mutually_exclusive;
+  if (isZero(words, pendingId)) return S.pending_id_must_not_be_zero;
+  if (isMax(words, pendingId)) return S.pending_id_must_not_be_int_max;
+  if (equal(words, pendingId, words, at + W.id)) return S.pending_id_must_be_different;
+  return timeoutOf(words, at) === 0 ? OK : S.timeout_reserved_for_pending_transfer;
 }
 
 /**
@@ -142,15 +148,14 @@ export function statusOfResolution(
   pending: Uint32Array,
   p: number,
 ): number {
-  const isVoid = (flags & F.voidPendingTransfer) !== 0;
-  const status = statusOfPending(state, words, at, isVoid, pending, p);
+  const status = statusOfPending(state, words, at, pending, p);
   if (status !== OK) return status;
   const late = statusOfTime(state, words, at, flags, pending, p);
   if (late !== OK) return late;
   const debit = debitOf(state, pending, p);
   const credit = creditOf(state, pending, p);
   if (mustWait(state, flags, debit, credit, state.amount, 0)) return InternalStatus.undecided;
-  return isVoid ? OK : closedOf(state, debit, credit, pending, p);
+  return isVoid(words, at) ? OK : closedOf(state, debit, credit, pending, p);
 }
 
 /** Sets state.amount to what is posted or voided. */
@@ -158,64 +163,53 @@ function takeAmount(
   { amount }: LedgerState,
   words: Uint32Array,
   at: number,
-  isVoid: boolean,
   pending: Uint32Array,
   p: number,
 ): void {
-  const amountAt = at + TransferWord.amount;
-  const isWhole = isVoid ? isZero(words, amountAt) : isMax(words, amountAt);
-  copy(isWhole ? pending : words, (isWhole ? p : at) + TransferWord.amount, amount, 0);
+  const amountAt = at + W.amount;
+  const isWhole = isVoid(words, at) ? isZero(words, amountAt) : isMax(words, amountAt);
+  copy(isWhole ? pending : words, (isWhole ? p : at) + W.amount, amount, 0);
 }
 
 function statusOfPending(
   state: LedgerState,
   words: Uint32Array,
   at: number,
-  isVoid: boolean,
   pending: Uint32Array,
   p: number,
 ): number {
-  const W = TransferWord;
-  if (!isPending(pending, p)) return TransferStatus.pending_transfer_not_pending;
+  if (!isPending(pending, p)) return S.pending_transfer_not_pending;
   if (differs(words, at + W.debitAccountId, pending, p + W.debitAccountId)) {
-    return TransferStatus.pending_transfer_has_different_debit_account_id;
+    return S.pending_transfer_has_different_debit_account_id;
   }
   if (differs(words, at + W.creditAccountId, pending, p + W.creditAccountId)) {
-    return TransferStatus.pending_transfer_has_different_credit_account_id;
+    return S.pending_transfer_has_different_credit_account_id;
   }
-  const ledger = words[at + W.ledger]!;
-  if (ledger !== 0 && ledger !== pending[p + W.ledger]) {
-    return TransferStatus.pending_transfer_has_different_ledger;
+  const ledger = ledgerOf(words, at);
+  if (ledger !== 0 && ledger !== ledgerOf(pending, p)) {
+    return S.pending_transfer_has_different_ledger;
   }
-  const code = words[at + W.codeAndFlags]! & 0xffff;
-  if (code !== 0 && code !== (pending[p + W.codeAndFlags]! & 0xffff)) {
-    return TransferStatus.pending_transfer_has_different_code;
-  }
-  if (((words[at + W.codeAndFlags]! ^ pending[p + W.codeAndFlags]!) & (BLOCKING << 16)) !== 0) {
-    return TransferStatus.pending_transfer_has_different_blocking_flags;
+  const code = codeOf(words, at);
+  if (code !== 0 && code !== codeOf(pending, p)) return S.pending_transfer_has_different_code;
+  if (hasAny(flagsOf(words, at) ^ flagsOf(pending, p), BLOCKING)) {
+    return S.pending_transfer_has_different_blocking_flags;
   }
   const { amount } = state;
-  takeAmount(state, words, at, isVoid, pending, p);
-  if (greater(amount, 0, pending, p + W.amount)) {
-    return TransferStatus.exceeds_pending_transfer_amount;
-  }
-  if (isVoid && !equal(amount, 0, pending, p + W.amount)) {
-    return TransferStatus.pending_transfer_has_different_amount;
+  takeAmount(state, words, at, pending, p);
+  if (greater(amount, 0, pending, p + W.amount)) return S.exceeds_pending_transfer_amount;
+  if (isVoid(words, at) && !equal(amount, 0, pending, p + W.amount)) {
+    return S.pending_transfer_has_different_amount;
   }
   switch (state.ids.stateOf(pending, p)) {
     case PendingState.posted:
-      return TransferStatus.pending_transfer_already_posted;
+      return S.pending_transfer_already_posted;
     case PendingState.voided:
-      return TransferStatus.pending_transfer_already_voided;
+      return S.pending_transfer_already_voided;
     case PendingState.expired:
-      return TransferStatus.pending_transfer_expired;
+      return S.pending_transfer_expired;
     default:
       return OK;
   }
-}
-
-function isPending(row: Uint32Array, at: number): boolean {
-  return (row[at + TransferWord.codeAndFlags]! & (F.pending << 16)) !== 0;
 }
 
 /** The post or void names an account, which is another one than the pending transfer's. */
@@ -234,21 +228,21 @@ function statusOfTime(
   pending: Uint32Array,
   p: number,
 ): number {
-  if ((flags & F.imported) !== 0) {
-    const regress = importedRegressStatus(state, words, at + TransferWord.timestamp);
+  if (hasAny(flags, F.imported)) {
+    const regress = importedRegressStatus(state, words, at + W.timestamp);
     if (regress !== OK) return regress;
   }
-  const timeout = pending[p + TransferWord.timeout]!;
+  const timeout = timeoutOf(pending, p);
   // The pending transfer expires in its home unit alone.
   if (timeout === 0 || rowKindOf(pending, p) === RowKind.creditSide) return OK;
   const { deadline, time, outcome } = state;
-  const timestamp = p + TransferWord.timestamp;
+  const timestamp = p + W.timestamp;
   deadline.set(pending[timestamp]!, pending[timestamp + 1]!, timeout);
   // An import's given time doesn't count: its outcome must not depend on whether the expiry is
   // late.
   const isLate =
     deadline.isPast(time.lo, time.hi) || deadline.isPast(outcome.timestampLo, outcome.timestampHi);
-  return isLate ? TransferStatus.pending_transfer_expired : OK;
+  return isLate ? S.pending_transfer_expired : OK;
 }
 
 /** Of a credit account in another unit this one knows only whether the pending transfer closed it. */
@@ -266,8 +260,7 @@ function closedOf(
     accounts.offsetOf(credit),
   );
   if (closed !== OK) return closed;
-  const closesCredit = (pending[p + TransferWord.codeAndFlags]! & (F.closingCredit << 16)) !== 0;
-  return closesCredit ? TransferStatus.credit_account_already_closed : OK;
+  return hasFlag(pending, p, F.closingCredit) ? S.credit_account_already_closed : OK;
 }
 
 /**
@@ -285,16 +278,19 @@ export function bookResolution(
   kindFlags: number,
 ): void {
   const { amount, ids, stored } = state;
-  const isPost = (words[at + TransferWord.codeAndFlags]! & POSTS) !== 0;
-  takeAmount(state, words, at, !isPost, pending, p);
-  const isOther = !equal(amount, 0, words, at + TransferWord.amount);
+  const posts = isPost(words, at);
+  invariant(isPending(pending, p), 'a post or void resolves a transfer that was not pending');
+  invariant(posts !== isVoid(words, at), 'a resolution is both a post and a void, or neither');
+  takeAmount(state, words, at, pending, p);
+  invariant(!greater(amount, 0, pending, p + W.amount), 'more is posted than was pending');
+  const isOther = !equal(amount, 0, words, at + W.amount);
   inherit(state, words, at, pending, p);
   const debit = debitOf(state, pending, p);
   const credit = creditOf(state, pending, p);
   state.chain.save(state, debit);
   state.chain.save(state, credit);
-  release(state, debit, credit, pending, p, !isPost);
-  if (isPost) {
+  release(state, debit, credit, pending, p, !posts);
+  if (posts) {
     addToColumn(state, debit, HotWord.debitsPosted, amount, 0);
     addToColumn(state, credit, HotWord.creditsPosted, amount, 0);
   }
@@ -305,22 +301,13 @@ export function bookResolution(
   // asked for.
   if (leg === RowKind.creditSide) bookMovement(state, stored, 0, debit, credit, flagged, other);
   else {
-    bookTransfer(
-      state,
-      stored,
-      0,
-      hash,
-      debit,
-      credit,
-      flagged,
-      other,
-      rowTime(state, isImported(stored)),
-    );
-    if (isOther) noteRequested(state, words, at + TransferWord.amount);
+    const time = rowTime(state, isImported(stored));
+    bookTransfer(state, stored, 0, hash, debit, credit, flagged, other, time);
+    if (isOther) noteRequested(state, words, at + W.amount);
   }
   ids.resolved.add(ids.rows.end - 1);
-  noteResolved(state, pending, p, isPost ? PendingState.posted : PendingState.voided);
-  if (isPost) noteRemainder(state, pending, p);
+  noteResolved(state, pending, p, posts ? PendingState.posted : PendingState.voided);
+  if (posts) noteRemainder(state, pending, p);
 }
 
 /**
@@ -334,18 +321,13 @@ function inherit(
   pending: Uint32Array,
   p: number,
 ): void {
-  const W = TransferWord;
   copyRecord(words, at, stored, 0);
   copy(amount, 0, stored, W.amount);
   copy(pending, p + W.debitAccountId, stored, W.debitAccountId);
   copy(pending, p + W.creditAccountId, stored, W.creditAccountId);
   if (isZero(stored, W.userData128)) copy(pending, p + W.userData128, stored, W.userData128);
-  if ((stored[W.userData64]! | stored[W.userData64 + 1]!) === 0) {
-    stored[W.userData64] = pending[p + W.userData64]!;
-    stored[W.userData64 + 1] = pending[p + W.userData64 + 1]!;
-  }
+  if (isZeroU64(stored, W.userData64)) copyU64(pending, p + W.userData64, stored, W.userData64);
   stored[W.userData32] ||= pending[p + W.userData32]!;
-  stored[W.ledger] = pending[p + W.ledger]!;
-  const flags = stored[W.codeAndFlags]! & 0xffff_0000;
-  stored[W.codeAndFlags] = flags | (pending[p + W.codeAndFlags]! & 0xffff);
+  stored[W.ledger] = ledgerOf(pending, p);
+  setCode(stored, 0, codeOf(pending, p));
 }

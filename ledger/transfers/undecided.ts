@@ -10,6 +10,7 @@
  * (state/earmarks.ts), and an event that fits the lower one, or exceeds the upper one, is decided.
  * Earlier events of the same request that are not finished widen the bounds too (earlier.ts).
  */
+
 import { BLOCKING } from '../block.ts';
 import {
   Earlier,
@@ -19,9 +20,10 @@ import {
   kindIn,
   ORDINARY_BITS_MAX,
 } from '../earlier.ts';
+import { hasAny, highHalf, lowHalf, RESOLVING } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountFlag, TransferFlag, TransferWord } from '../layout.ts';
-import { HotWord } from '../state/account-store.ts';
+import { accountFlagsAt, HotWord } from '../state/account-store.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import { EXCLUSIVE, olderBy, ticketOf } from '../state/priorities.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -30,7 +32,6 @@ import { isSmall, smallValue, toBigInt } from '../u128.ts';
 
 const F = TransferFlag;
 const E = EarmarkWord;
-const RESOLVES = F.postPendingTransfer | F.voidPendingTransfer;
 const U128_END = 1n << 128n;
 
 /** Where the rules find what concerns the debit side of a transfer, or its credit side. */
@@ -93,8 +94,8 @@ export function mustWait(
   const { earlier } = state;
   return (
     state.isSerializable &&
-    (waitsOn(state, debit, DEBIT, earlier & 0xffff, flags, amount, at) ||
-      waitsOn(state, credit, CREDIT, earlier >>> 16, flags, amount, at))
+    (waitsOn(state, debit, DEBIT, lowHalf(earlier), flags, amount, at) ||
+      waitsOn(state, credit, CREDIT, highHalf(earlier), flags, amount, at))
   );
 }
 
@@ -136,7 +137,7 @@ function waitsOn(
   if ((place | hint) === 0 || accounts.isClearing(handle)) return false;
   const priority = earmarks.words[place + E.priority]!;
   const isNewer = priority !== 0 && olderBy(priority, ticketOf(state)) > 0;
-  if (isNewer && (state.prepares || (priority & EXCLUSIVE) !== 0)) return true;
+  if (isNewer && (state.prepares || hasAny(priority, EXCLUSIVE))) return true;
   const waits =
     !isPlainlyDecided(state, handle, side, hint, flags, amount, at) &&
     isUndecided(state, handle, side, hint, flags, toBigInt(amount, at));
@@ -159,9 +160,9 @@ function isPlainlyDecided(
   const page = accounts.pageOf(handle);
   const row = accounts.offsetOf(handle);
   const place = page[row + HotWord.earmarks]!;
-  const accountFlags = page[row + HotWord.codeAndFlags]! >>> 16;
+  const accountFlags = accountFlagsAt(page, row);
   const unusual =
-    (flags & (side.balancing | side.closing | side.blocking | RESOLVES)) |
+    (flags & (side.balancing | side.closing | side.blocking | RESOLVING)) |
     (accountFlags & AccountFlag.closed) |
     (words[place + E.closers]! | words[place + E.sweeps]! | words[place + side.floors]!) |
     (page[row + side.pending + 3]! | page[row + side.posted + 3]! | amount[at + 3]!) |
@@ -191,24 +192,24 @@ function isUndecided(
 ): boolean {
   const { accounts, earmarks } = state;
   const count = (word: number) => earmarks.count(handle, word);
-  const accountFlags = accounts.wordOf(handle, HotWord.codeAndFlags) >>> 16;
-  const isResolution = (flags & RESOLVES) !== 0;
+  const accountFlags = accountFlagsAt(accounts.pageOf(handle), accounts.offsetOf(handle));
+  const isResolution = hasAny(flags, RESOLVING);
   const isQuiet = count(E.sides) === 0 && hint === 0;
   if (kindIn(hint) === Earlier.exclusive || count(E.closers) > 0) return true;
   if (count(E.sweeps) > 0 && amount > 0n) return true;
   // A block must not overtake what has passed this account, nor a lift let earlier events in.
-  if ((flags & side.blocking) !== 0) return isResolution ? hint !== 0 : !isQuiet;
+  if (hasAny(flags, side.blocking)) return isResolution ? hint !== 0 : !isQuiet;
   if (count(E.sweeps) > 0 && isResolution) return true;
-  if ((accountFlags & AccountFlag.closed) !== 0) {
+  if (hasAny(accountFlags, AccountFlag.closed)) {
     // A void that opens the account again must not let earlier events in.
-    if ((flags & F.voidPendingTransfer) !== 0) return !isQuiet;
+    if (hasAny(flags, F.voidPendingTransfer)) return !isQuiet;
     return count(E.sides) > 0 || kindIn(hint) === Earlier.voids;
   }
-  if ((flags & side.closing) !== 0 && !isQuiet) return true;
+  if (hasAny(flags, side.closing) && !isQuiet) return true;
 
   // The event must not make room for earlier ones that would not have had it.
   const limited = limitedSide(accountFlags);
-  const makesRoom = isResolution || (limited !== side && (flags & F.pending) === 0);
+  const makesRoom = isResolution || (limited !== side && !hasAny(flags, F.pending));
   if (limited !== null && makesRoom && exponentIn(hint, limited.isDebit) !== 0) {
     if (boundsOf(state, handle, limited, hint).least < 0n) return true;
   }
@@ -217,14 +218,14 @@ function isUndecided(
   const { least, most, used } = boundsOf(state, handle, side, hint);
   if (count(E.sides) > 0 && used + amount >= U128_END) return true;
   if (hint !== 0 && (used + amount) >> BigInt(ORDINARY_BITS_MAX) > 0n) return true;
-  if ((flags & side.balancing) !== 0) {
+  if (hasAny(flags, side.balancing)) {
     const asked = toBigInt(state.asked, 0);
     if (within(least, asked) !== within(most, asked)) return true;
   }
   if (amount === 0n || amount <= least) return false;
   if (limited !== side) return count(side.floors) > 0;
   // An overdrawing debit passes in any case, but would take the room that others were found to have.
-  return side.isDebit && (flags & F.overdrawing) !== 0 ? !isQuiet : amount <= most;
+  return side.isDebit && hasAny(flags, F.overdrawing) ? !isQuiet : amount <= most;
 }
 
 interface Bounds {
@@ -257,8 +258,8 @@ function boundsOf(
 
 /** An account has one limit at most. */
 function limitedSide(accountFlags: number): Side | null {
-  if ((accountFlags & DEBIT.limit) !== 0) return DEBIT;
-  return (accountFlags & CREDIT.limit) !== 0 ? CREDIT : null;
+  if (hasAny(accountFlags, DEBIT.limit)) return DEBIT;
+  return hasAny(accountFlags, CREDIT.limit) ? CREDIT : null;
 }
 
 /** A balancing transfer books this much of that room. */

@@ -351,7 +351,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'statusOfSide',
       find: 'return InternalStatus.undecided',
       replace:
-        'return debit !== NO_ACCOUNT && !state.accounts.isClearing(debit) && flags === 0 && earmarks.count(debit, 0) > 0 ? TransferStatus.exceeds_credits : InternalStatus.undecided',
+        'return (state.prepares || state.chain.open) && debit !== NO_ACCOUNT && !state.accounts.isClearing(debit) && flags === 0 && earmarks.count(debit, 0) > 0 ? TransferStatus.exceeds_credits : InternalStatus.undecided',
       plans: 'contended',
     },
     {
@@ -365,7 +365,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'closing-does-not-wait',
       fault: 'An account is closed while an open crossing may still pay into it or out of it.',
       in: 'isUndecided',
-      find: 'if ((flags & side.closing) !== 0 && !isQuiet)',
+      find: 'if (hasAny(flags, side.closing) && !isQuiet)',
       plans: 'contended',
     },
     {
@@ -507,7 +507,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'A pending transfer is posted after its deadline, while its expiry is not applied yet.',
       in: 'statusOfTime',
-      find: 'isLate ? TransferStatus.pending_transfer_expired : OK',
+      find: 'isLate ? S.pending_transfer_expired : OK',
       replace: 'OK',
     },
     {
