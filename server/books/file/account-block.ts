@@ -3,19 +3,25 @@ import { BALANCE_ROW_WORDS, BalanceRowWord } from '../../../ledger/balance-row.t
 import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { wordsOf } from '../../../ledger/words.ts';
 
-// A block of the table account_block holds BALANCE rows as entries. Most of a row is the zeros
-// above its four balances, which an entry leaves out. All entries of a block have the same length,
-// so that SQL alone finds each value (account-view.ts).
+// Format of a block in the table account_block. Each entry is a BALANCE row without the high zero
+// words of its 4 balances. All entries of a block have one length, so that plain SQL can find each
+// value (account-view.ts).
 //
-//   4 bytes   the widths: for each balance an ASCII digit, which tells how many words it has here
-//   entries   the four words before the balances, then the low words of each balance
-//   1 word    the CRC-32 of all before it, seeded with the block's place
+//   4 bytes   widths: for each balance an ASCII digit, the number of its words that are stored
+//   entries   the 4 words before the balances, then the low words of each balance
+//   1 word    CRC-32 of all preceding bytes, seeded with the block's key (`place`)
 
-/** Two full blocks fill a page, with what SQLite adds to each. */
+/**
+ * Maximum size of a block in 32-bit words, chosen so that 2 full blocks and SQLite's overhead fill
+ * a page.
+ */
 export const BLOCK_WORDS_MAX = 1_018;
-/** Each entry has these first words of its row. */
+/**
+ * Number of leading words of a BALANCE row (all before the balances), which every packed entry
+ * stores in full.
+ */
 export const FIXED_WORDS = BalanceRowWord.balances;
-/** The widths and the CRC-32 take this many words. */
+/** Overhead of a block of balances: 1 word for the column widths and 1 for the CRC-32. */
 export const FRAME_WORDS = 2;
 export const BLOCK_ENTRIES_MAX = (BLOCK_WORDS_MAX - FRAME_WORDS) / FIXED_WORDS;
 export const COLUMNS = 4;
@@ -32,7 +38,7 @@ export function entryWords(widths: number): number {
   );
 }
 
-/** Writes the BALANCE row that the entry at `at` stands for. */
+/** Expands the packed entry at `entries[at]` into a full BALANCE row at `rows[to]`. */
 export function unpackEntry(
   widths: number,
   entries: Uint32Array,
@@ -52,18 +58,29 @@ export function unpackEntry(
   }
 }
 
-/** A stored block that has passed its check. */
+/**
+ * A block of packed account balances, read from the table account_block, whose CRC-32 has been
+ * verified.
+ */
 export interface AccountBlock {
-  /** Entries are numbered without a gap, and this is the number of the block's first. */
+  /**
+   * Position of the block's first entry, and the block's key. Entries are numbered across blocks
+   * without gaps.
+   */
   readonly place: number;
   readonly count: number;
   readonly widths: number;
-  /** Each entry takes this many words of `entries`, and begins with its handle. */
+  /**
+   * Length of each entry in `entries`, in words. An entry begins with its account's handle (index).
+   */
   readonly stride: number;
   readonly entries: Uint32Array;
 }
 
-/** Gives null if the block is damaged, or was written for another place. */
+/**
+ * Parses a stored block of balances. Returns null if it is corrupt, or was written under a key
+ * other than `place`.
+ */
 export function checkBlock(place: number, stored: unknown): AccountBlock | null {
   if (!(stored instanceof Uint8Array) || stored.length % WORD_BYTES !== 0) return null;
   const words = wordsOf(stored);
@@ -75,14 +92,20 @@ export function checkBlock(place: number, stored: unknown): AccountBlock | null 
   return { place, count, widths, stride, entries: words.subarray(1, -1) };
 }
 
-/** Packs BALANCE rows into blocks. */
+/**
+ * Packs rows of account balances into blocks for the table account_block, leaving out their high
+ * zero words.
+ */
 export class AccountPacker {
-  /** The last block has so many entries. */
+  /** Number of entries in the block that `pack` returned last. */
   count = 0;
   readonly #words = new Uint32Array(BLOCK_WORDS_MAX);
   readonly #bytes = new Uint8Array(this.#words.buffer);
 
-  /** Packs as many rows as fit, from word `at` on. The block is good until the next call. */
+  /**
+   * Packs as many rows as fit into one block, starting at word `at`. The result is valid until the
+   * next call.
+   */
   pack(place: number, rows: Uint32Array, at: number): Uint8Array {
     const widths = this.#measure(rows, at);
     const stride = entryWords(widths);
@@ -97,9 +120,12 @@ export class AccountPacker {
     return this.#bytes.subarray(0, (last + 1) * WORD_BYTES);
   }
 
-  /** Sets `count`, and gives the widths. A row that needs wider entries leaves room for fewer. */
+  /**
+   * Sets `count` to the number of rows that fit into a block, and returns the widths that their
+   * balances need. Wider entries mean fewer rows.
+   */
   #measure(rows: Uint32Array, at: number): number {
-    // Each byte has as many bits as its balance has words, so that `|` gives the wider of two.
+    // One byte per balance, with its width in unary, so that `|` yields the wider of two.
     let bits = 0;
     let count = 0;
     let room = roomAt(0);
@@ -141,7 +167,7 @@ function roomAt(widths: number): number {
 function bitsOf(rows: Uint32Array, at: number): number {
   if ((rows[at + 2]! | rows[at + 3]!) !== 0) return rows[at + 3] === 0 ? 0b111 : 0b1111;
   const low = rows[at]!;
-  // Whether a balance is zero can't be predicted, so this takes no branch on it.
+  // Branchless test for zero, because the processor can't predict whether a balance is zero.
   return rows[at + 1] === 0 ? (low | -low) >>> 31 : 0b11;
 }
 

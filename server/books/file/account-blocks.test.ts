@@ -61,7 +61,7 @@ test('balances of every width and the flag closed read as they were written, in 
   expect(rowsIn(books.file, VIEW).join('\n')).toBe(rowsIn(plain.file, VIEW).join('\n'));
 });
 
-test('old blocks go, and accounts that have not changed since keep their balances', () => {
+test('old blocks are dropped, and accounts that have not changed since keep their balances', () => {
   const accounts = 1_500;
   const books = new MadeBooks(accounts);
   const expected = books.maker.accountRows();
@@ -82,7 +82,7 @@ test('old blocks go, and accounts that have not changed since keep their balance
   expect(spanOf(books).first).toBeGreaterThan(8 * accounts);
 });
 
-test('after a start no block goes until all are counted, which takes several commits', () => {
+test('after startup no block is dropped until all are counted, which takes several commits', () => {
   const books = new MadeBooks(1_000);
   const expected = books.maker.accountRows();
   const noise = new Noise(4);
@@ -103,7 +103,7 @@ test('after a start no block goes until all are counted, which takes several com
   expect(firsts.at(-1)).toBeGreaterThan(0);
 });
 
-test('a table of several stretches is read whole, and a gap at their border shows', () => {
+test('a table that needs several read batches is read whole, and a gap at their border is detected', () => {
   const books = new MadeBooks(1_000);
   const expected = books.maker.accountRows();
   const database = openToWrite(books.file);
@@ -140,7 +140,7 @@ test('a commit that fails changes nothing', () => {
   books.expectSound();
 });
 
-test('a copy that begins from own books is not hidden by their blocks, and takes commits', async () => {
+test("a snapshot built on the replica's own file is not overridden by its old blocks, and takes commits", async () => {
   const [source, own] = [new MadeBooks(100), new MadeBooks(100)];
   for (const books of [source, own]) books.book(60);
   source.book(60);
@@ -152,7 +152,7 @@ test('a copy that begins from own books is not hidden by their blocks, and takes
   source.expectSound(file);
 });
 
-describe('damage is named, and the books are not loaded', () => {
+describe('corruption is reported, and the books are not loaded', () => {
   const [FIRST, LAST] = ['min', 'max'].map((end) => `(SELECT ${end}(place) FROM account_block)`);
   const SECOND = `(SELECT min(place) FROM account_block WHERE place > ${FIRST})`;
   const OLDEST = `(SELECT block FROM account_block WHERE place = ${FIRST})`;

@@ -4,15 +4,21 @@ import { BooksDamage } from './checksums/damage.ts';
 import type { Range } from './checksums/table.ts';
 import { tableOf } from './checksums/tables.ts';
 
-// A commit appends the balances that it changes to the table account_block, where
-// they lie together. An account stands as its newest entry says, and as account_row says only if it
-// has none.
+// Reads the table account_block, an append-only log of account balances. A commit appends the
+// balances that it changes, so that they share few pages. An account's newest entry overrides the
+// balances in its account_row.
 
 export const BLOCKS_TABLE = 'account_block';
-/** Disks read ahead only forwards, so the way back goes in stretches of this many entries. */
+/**
+ * Number of entries per read in a backward scan. Each batch is read forwards and then reversed,
+ * because disks read ahead only forwards.
+ */
 const STRETCH_ENTRIES = 200_000;
 
-/** These are the entries with the places from `first` up to `next`, which is not among them. */
+/**
+ * A range of entry positions in the log of balances (account_block): `first` is included, `next` is
+ * not.
+ */
 export interface Span {
   readonly first: number;
   readonly next: number;
@@ -24,7 +30,10 @@ export function readSpan(database: Database): Span {
   return { first: oldest?.place ?? 0, next: newest ? newest.place + newest.count : 0 };
 }
 
-/** Yields the blocks from the place `first` to the end of the table, which must be at `next`. */
+/**
+ * Yields the blocks of balances from position `first` to the end of the table. Throws if there is a
+ * gap, or the table does not end at `next`.
+ */
 export function* oldestFirst(database: Database, { first, next }: Span): Generator<AccountBlock> {
   let end = first;
   for (const block of blocksOf(database, { start: [first] })) {
@@ -35,7 +44,7 @@ export function* oldestFirst(database: Database, { first, next }: Span): Generat
   if (end !== next) throw gap(database, end, next);
 }
 
-/** Yields all blocks of the table, which must be those of the span. */
+/** Yields all blocks of balances, newest first. Throws unless they cover exactly the given span. */
 export function* newestFirst(database: Database, { first, next }: Span): Generator<AccountBlock> {
   let begin = next;
   for (let end = next, isLast = false; !isLast; end -= STRETCH_ENTRIES) {
@@ -53,7 +62,7 @@ export function* newestFirst(database: Database, { first, next }: Span): Generat
   if (begin !== first) throw gap(database, first, begin);
 }
 
-/** Gives null if the table is empty. */
+/** Returns the last block of the table account_block, or null if the table is empty. */
 export function newestBlock(database: Database): AccountBlock | null {
   const [block] = blocksOf(database, { reversed: true });
   return block ?? null;

@@ -3,8 +3,9 @@ import { AccountFlag, AccountWord, WORD_BYTES } from '../../../ledger/layout.ts'
 import { BLOCK_ENTRIES_MAX, COLUMNS, FIXED_WORDS, FRAME_WORDS } from './account-block.ts';
 import { numbersBelow, ONCE } from './whole-rows.ts';
 
-// These queries give the view `account` each account's newest row. Like the views, the text must
-// never change. Beside max(), SQLite takes other columns from the row that has the maximum.
+// SQL for the view `account`, which merges each account's row with its newest balances. The text is
+// part of the stored schema, and must never change. It relies on SQLite taking the bare columns
+// beside max() from the row that has the maximum.
 
 const FIXED_BYTES = FIXED_WORDS * WORD_BYTES;
 const BALANCE_BYTES = 4 * WORD_BYTES;
@@ -13,7 +14,10 @@ const AFTER_BALANCES = AccountWord.userData128 * WORD_BYTES;
 const CLOSED_BYTE = BalanceRowWord.latestTransfer * WORD_BYTES + 7;
 const EACH_COLUMN = Array.from({ length: COLUMNS }, (_, column) => column);
 
-/** `widths` has the four digits of a block as one decimal number. */
+/**
+ * SQL for the stored size in bytes of one of the 4 balances. `widths` is the block's 4 width
+ * digits, read as one decimal number.
+ */
 const bytesOf = (column: number): string =>
   `widths / ${10 ** (COLUMNS - 1 - column)} % 10 * ${WORD_BYTES}`;
 const startOf = (column: number): string =>
@@ -33,7 +37,10 @@ const ENTRIES = `SELECT place + i AS place, widths,
         FROM (${BLOCKS})
         CROSS JOIN ${numbersBelow(BLOCK_ENTRIES_MAX)} WHERE i < entries ${ONCE}`;
 
-/** One sort gives every account in order, with its newest entry or with NULL. */
+/**
+ * Subquery that lists every account in order with its newest entry of balances, or NULL if it has
+ * none. It needs only one sort.
+ */
 const NEWEST_ENTRIES = `SELECT account, max(place), widths, entry FROM (
       SELECT ${HANDLE} + 1 AS account, place, widths, entry FROM (${ENTRIES}) CROSS JOIN bytes
       UNION ALL SELECT rowid, -1, NULL, NULL FROM account_row) GROUP BY account`;
@@ -46,7 +53,10 @@ const BALANCES = EACH_COLUMN.map(
 const FLAGS = `substr(b, 1 + ((instr(b, substr(row, ${FLAGS_BYTE + 1}, 1)) - 1) & ~${AccountFlag.closed})
         + ${AccountFlag.closed} * (substr(entry, ${CLOSED_BYTE + 1}, 1) >= x'80'), 1)`;
 
-/** This query gives `rowid` and `row`. The row is current up to its timestamp. */
+/**
+ * Subquery with `rowid` and `row` of each account, with the newest balances and `closed` flag from
+ * account_block merged in. The bookkeeping words after the account's timestamp may be stale.
+ */
 export const WITH_BLOCKS = `(
     SELECT older.rowid AS rowid, CASE WHEN entry IS NULL THEN row
       ELSE CAST(substr(row, 1, ${AccountWord.debitsPending * WORD_BYTES}) || ${BALANCES}

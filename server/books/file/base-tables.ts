@@ -1,8 +1,11 @@
 /**
- * - archive: one row. `horizon` has the words of the unit's horizon and `base` those of `encodeBase`,
- *   or none, and then a CRC-32. `pruned` is the epoch of the base behind which all is deleted.
- * - base_part: the parts of the base as frames of Zstandard. The CRC-32 covers key and frame.
- * - kept_row: the rows behind the base that a rule keeps, by account, for their links lead nowhere.
+ * Schema of the tables for archiving. The base is the unit's state at the archive horizon.
+ * - archive: one row. `horizon` is the unit's horizon and `base` the result of `encodeBase`. Either
+ *   may be empty, and both end with a CRC-32. `pruned` is the epoch of the base whose archived rows
+ *   have all been deleted.
+ * - base_part: the base's parts, as Zstandard frames. The CRC-32 covers key and frame.
+ * - kept_row: an index by account of the old rows that a keep rule retains. It is needed because
+ *   their links to previous rows may lead to deleted ones.
  */
 export const BASE_TABLES = `
   CREATE TABLE archive (

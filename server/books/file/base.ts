@@ -17,7 +17,10 @@ const FRAME_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
 type ArchiveRow = [rowid: bigint, horizon: Buffer, base: Buffer, pruned: bigint];
 
-/** Reads the horizon and the base as the file has them now. */
+/**
+ * Reads the archiving state from a unit's SQLite file: the archive horizon, and the base (the
+ * unit's state at a horizon). Every getter reads the file anew.
+ */
 export class BaseReader {
   readonly #database: Database;
   #last: { readonly blob: Buffer; readonly base: BooksBase | null } | null = null;
@@ -35,7 +38,10 @@ export class BaseReader {
     return this.#last!.base;
   }
 
-  /** The books have all rows after this timestamp. */
+  /**
+   * Timestamp of the last transfer row that the archive base covers, or 0 without a base. All later
+   * rows are stored.
+   */
   get row(): bigint {
     return this.base?.horizon.row ?? 0n;
   }
@@ -44,12 +50,17 @@ export class BaseReader {
     return this.#stripCrc(this.#row[1])?.slice();
   }
 
-  /** False while rows behind the base wait to be deleted. */
+  /**
+   * Whether all archived rows up to the current base have been deleted. True if there is no base.
+   */
   get isPruned(): boolean {
     return Number(this.#row[3]) === (this.base?.horizon.epoch ?? 0);
   }
 
-  /** Parts of this base are deleted some time after another one has replaced it. */
+  /**
+   * Returns a reader for the stored parts of an archive base. Don't keep it: the parts are deleted
+   * some time after a newer base replaces this one.
+   */
   stored({ horizon, sealEpoch }: BooksBase): StoredBase {
     const read = (kind: number, epoch: number, number: number): Uint32Array | null => {
       const found = tableOf(this.#database, 'base_part').get(epoch, kind, number);
@@ -81,13 +92,16 @@ export function putHorizon(database: Database, words: Uint32Array): void {
   putColumn(database, 1, appendCrc(words, words.length));
 }
 
-/** Puts the base in force. Its parts and its entries of kept_row must be there. */
+/**
+ * Makes `base` the current archive base. Its parts and its entries in kept_row must already be
+ * stored.
+ */
 export function putBase(database: Database, base: BooksBase): void {
   const words = encodeBase(base);
   putColumn(database, 2, appendCrc(words, words.length));
 }
 
-/** Notes that all behind the base with this epoch is deleted. */
+/** Records that all archived rows up to the base with this epoch have been deleted. */
 export function putPruned(database: Database, epoch: number): void {
   putColumn(database, 3, epoch);
 }
@@ -110,7 +124,10 @@ export function putParts(database: Database, parts: Iterable<BasePart>): void {
   }
 }
 
-/** Gives the entries of kept_row for these TRANSFER rows. */
+/**
+ * Yields the kept_row entries (account id, row timestamp) for transfer rows: one for each local
+ * account for which a keep rule exempts the row from archiving.
+ */
 export function* keptEntries(rows: Uint32Array, horizon: Horizon): Generator<[Buffer, bigint]> {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
     for (const side of [TransferWord.debitAccountId, TransferWord.creditAccountId]) {

@@ -6,15 +6,17 @@ import { u64At } from '../../core/words.ts';
 import { tableOf } from './checksums/tables.ts';
 
 /**
- * This index has the row timestamp of every transfer that has blocked an account, so that a machine
- * that starts finds those that stand without reading all pending transfers. It follows from the
- * transfer rows and is never sent.
+ * Schema of the index of account blocks (freezes): the row timestamp of every transfer that has
+ * blocked an account. At startup it finds the blocks in force without a scan of all pending
+ * transfers. It is derived from the transfer rows, so snapshots don't carry it.
  */
 export const BLOCKING_ROWS = `
   CREATE TABLE blocking_row (timestamp INTEGER PRIMARY KEY) STRICT;
 `;
 
-/** Gives the row timestamps of those TRANSFER rows that belong into the index. */
+/**
+ * Returns the row timestamps of the pending transfers among `rows` that block (freeze) an account.
+ */
 export function blockingRowsOf(rows: Uint32Array): bigint[] {
   const timestamps: bigint[] = [];
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
@@ -29,7 +31,10 @@ export function indexBlockingRows(database: Database, rows: Uint32Array): void {
   for (const timestamp of blockingRowsOf(rows)) tableOf(database, 'blocking_row').insert(timestamp);
 }
 
-/** Gives the whole index, or the blocks that stand, ascending. */
+/**
+ * Returns the row timestamps of account blocks (freezes), ascending: all, or only those still in
+ * force ('standing').
+ */
 export function readBlockingRows(database: Database, which: 'all' | 'standing'): bigint[] {
   const all = tableOf(database, 'blocking_row').rows<[bigint]>().flat();
   const unresolved = tableOf(database, 'pending_unresolved');

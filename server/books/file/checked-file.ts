@@ -2,7 +2,10 @@ import type { Database } from 'better-sqlite3';
 import { BooksDamage } from './checksums/damage.ts';
 import { openToRead } from './connection.ts';
 
-/** An open file of a unit's books whose errors name the file and the table. */
+/**
+ * An open connection to a unit's SQLite file, with helpers that put the file and table names into
+ * errors.
+ */
 export class CheckedFile {
   readonly file: string;
   readonly database: Database;
@@ -12,7 +15,10 @@ export class CheckedFile {
     this.database = open(file);
   }
 
-  /** Adds the names of the file and the table to errors of SQLite. */
+  /**
+   * Runs `read`. An error that doesn't already name the file is wrapped in a `BooksDamage` with the
+   * file and `table`.
+   */
   reading<T>(table: string, read: () => T): T {
     try {
       return read();

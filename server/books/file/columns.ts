@@ -1,10 +1,12 @@
 /**
- * These columns let SQL split one blob into many rows: `substr(:column, i * WIDTH + 1, WIDTH)`. One
- * statement for thousands of rows is several times faster than a statement a row.
+ * Helpers for bulk inserts. A "column" is a blob of fixed-width values, which SQL splits into rows
+ * with `substr(:column, i * WIDTH + 1, WIDTH)`. One statement for many rows is several times faster
+ * than one per row.
  */
 
 /**
- * A number takes 20 bytes as decimal digits: SQL can't read packed numbers, but it can CAST digits.
+ * Width of a number in a bulk-insert blob: 20 decimal digits. SQL can't read binary numbers from a
+ * blob, but it can CAST digits.
  */
 export const NUMBER_BYTES = 20;
 export const ID_BYTES = 16;
@@ -15,8 +17,8 @@ const POWER_22_OF_2 = 2 ** 22;
 const FOUR_DIGITS = makeFourDigits();
 
 /**
- * Writes a u64 below 2^63 as 20 ASCII digits. Every product stays below 2^53, so that doubles are
- * exact.
+ * Writes a u64 below 2^63 as 20 ASCII digits into slot `row` of a bulk-insert blob. Every product
+ * stays below 2^53, so doubles are exact.
  */
 export function putNumber(column: Uint32Array, row: number, lo: number, hi: number): void {
   const upper = hi * 2 ** 10 + (lo >>> 22);
@@ -41,7 +43,7 @@ export function* chunks(total: number, size: number): Generator<[from: number, c
   for (let from = 0; from < total; from += size) yield [from, Math.min(size, total - from)];
 }
 
-/** Gives a view of `count` rows, beginning with row `from`. */
+/** Returns a view of `count` rows of `rowWords` words each, starting at row `from`. */
 export function slice(
   rows: Uint32Array,
   rowWords: number,
@@ -51,17 +53,23 @@ export function slice(
   return rows.subarray(from * rowWords, (from + count) * rowWords);
 }
 
-/** Gives the SQL for number i of the column that is bound to this parameter. */
+/**
+ * Returns SQL that extracts the i-th number from the blob bound to `parameter`. `i` is a column of
+ * the enclosing query.
+ */
 export function numberAt(parameter: string): string {
   return `CAST(substr(:${parameter}, i * ${NUMBER_BYTES} + 1, ${NUMBER_BYTES}) AS INTEGER)`;
 }
 
-/** Gives the SQL for id i of the column that is bound to this parameter. */
+/**
+ * Returns SQL that extracts the i-th 16-byte id from the blob bound to `parameter`. `i` is a column
+ * of the enclosing query.
+ */
 export function idAt(parameter: string): string {
   return `substr(:${parameter}, i * ${ID_BYTES} + 1, ${ID_BYTES})`;
 }
 
-/** Makes a column of the u64 that each row has at `word`. */
+/** Builds a bulk-insert blob of decimal numbers from the u64 at offset `word` of each row. */
 export function u64Column(rows: Uint32Array, rowWords: number, word: number): Uint32Array {
   const count = rows.length / rowWords;
   const column = new Uint32Array(count * (NUMBER_BYTES / 4));
@@ -72,7 +80,10 @@ export function u64Column(rows: Uint32Array, rowWords: number, word: number): Ui
   return column;
 }
 
-/** Makes a column of the id that each row begins with. */
+/**
+ * Builds a blob of the 128-bit ids with which the rows begin, each with its bytes reversed
+ * (little-endian to big-endian).
+ */
 export function idColumn(rows: Uint32Array, rowWords: number): Uint32Array {
   const count = rows.length / rowWords;
   const ids = new Uint32Array(count * (ID_BYTES / 4));
@@ -87,23 +98,28 @@ export function u32Column(rows: Uint32Array, rowWords: number, word: number): Ui
   return column;
 }
 
-/** Copies the little-endian id at `from` as big-endian bytes. */
+/**
+ * Copies the little-endian id at `words[from]` into slot `row` of `column`, as big-endian bytes.
+ */
 export function putId(column: Uint32Array, row: number, words: Uint32Array, from: number): void {
   const at = row * (ID_BYTES / 4);
   for (let word = 0; word < 4; word++) column[at + word] = swapBytes(words[from + 3 - word]!);
 }
 
-/** Gives the little-endian words of an id that was stored as big-endian bytes. */
+/** Converts an id from its stored big-endian bytes to 4 little-endian words. */
 export function idWords(stored: Uint8Array): Uint32Array {
   const bigEndian = new Uint32Array(4);
   new Uint8Array(bigEndian.buffer).set(stored.subarray(0, ID_BYTES));
   const words = new Uint32Array(4);
-  // Turning all bytes of an id round is its own inverse.
+  // Reversing the bytes is its own inverse.
   putId(words, 0, bigEndian, 0);
   return words;
 }
 
-/** Joins the two halves in which SQL gives a number, as a number of JavaScript has just 53 bits. */
+/**
+ * Joins two 32-bit halves into a u64. Queries return such halves because a JavaScript number has
+ * only 53 bits.
+ */
 export function u64Of(lo: number, hi: number): bigint {
   return (BigInt(hi) << 32n) | BigInt(lo);
 }
@@ -112,7 +128,10 @@ export function swapBytes(word: number): number {
   return (word << 24) | ((word & 0xff00) << 8) | ((word >>> 8) & 0xff00) | (word >>> 24);
 }
 
-/** Gives the four ASCII digits of each number below 10,000, as one little-endian word. */
+/**
+ * Builds a lookup table with the 4 ASCII digits of each number below 10,000, as one little-endian
+ * word.
+ */
 function makeFourDigits(): Uint32Array {
   const words = new Uint32Array(POWER_4);
   const bytes = new Uint8Array(words.buffer);
@@ -125,7 +144,10 @@ function makeFourDigits(): Uint32Array {
   return words;
 }
 
-/** Gives an id in the form in which SQLite compares it. */
+/**
+ * Returns the id at `id[at]` as 16 big-endian bytes, the form in which SQLite stores and compares
+ * it.
+ */
 export function keyOf(id: Uint32Array, at: number): Buffer {
   const key = new Uint32Array(4);
   putId(key, 0, id, at);

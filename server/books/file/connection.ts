@@ -7,17 +7,20 @@ import { syncPath } from '../../system/files/sync-path.ts';
 import { isCorruption } from './corruption.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
 
-/** File systems and disks write a page of this size whole, and one random id dirties one page. */
+/**
+ * SQLite page size. File systems and disks write a page of this size whole, and one random id
+ * dirties one page.
+ */
 export const PAGE_BYTES = 8_192;
 
 /**
- * The cache holds the interior pages and the hot ends of one unit's tables. The writers of many
- * units share the total.
+ * Maximum page cache of one unit's writer: enough for the interior pages and the hot ends of its
+ * tables. With many units it is smaller, because all share WRITER_CACHES_KIB_MAX.
  */
 const WRITER_CACHE_KIB = 32 * 1_024;
 const WRITER_CACHES_KIB_MAX = 512 * 1_024;
 const READER_CACHE_KIB = 8 * 1_024;
-/** A WAL that grew under a long read is cut back to this size. */
+/** Size to which SQLite truncates a WAL that has grown during a long read. */
 const WAL_BYTES_KEPT = 16 * 1_024 * 1_024;
 
 const REASON_CHARS_MAX = 200;
@@ -27,8 +30,8 @@ export function booksFile(folder: string, unit: number): string {
 }
 
 /**
- * Makes the file if there is none, and refuses one that is not the books of this unit in this
- * cluster. The storage thread must get the file only afterwards. Gives true if the books are new.
+ * Creates a unit's SQLite file if it is missing, and throws if it belongs to another unit or
+ * cluster. Returns true if it created the schema. Call it before the storage thread opens the file.
  */
 export function prepareFile(file: string, unit: number, clusterId: string): boolean {
   const database = openToWrite(file);
@@ -44,7 +47,10 @@ export function prepareFile(file: string, unit: number, clusterId: string): bool
   return isNew;
 }
 
-/** SQLite opens a file read-only if it lacks the right to write, and that would pass for damage. */
+/**
+ * Throws unless the file and its WAL files are readable and writable. SQLite would silently open
+ * them read-only, and the resulting errors would look like corruption.
+ */
 export function assertWritable(file: string): void {
   for (const end of existsSync(file) ? ['', '-wal', '-shm'] : []) {
     const path = realpathSync(file) + end;
@@ -52,11 +58,14 @@ export function assertWritable(file: string): void {
   }
 }
 
-/** Gives an error of SQLite or of the system a code, and the name of the file. */
+/**
+ * Wraps an error from opening `file` in an `EvenkeelError` that names the file, with the code for
+ * corruption or for a disk failure. An error that already names the file is returned unchanged.
+ */
 export function openingError(file: string, error: unknown): unknown {
   const { message } = error as Error;
   if (message.startsWith(file)) return error;
-  // SQLite may quote a whole damaged statement in its message.
+  // SQLite may quote a whole corrupt statement in its message.
   const text = `${file} can't be opened: ${message.slice(0, REASON_CHARS_MAX)}`;
   return new EvenkeelError(isCorruption(error as Error) ? 'books_rotten' : 'disk_failed', text, {
     cause: error,
@@ -64,10 +73,13 @@ export function openingError(file: string, error: unknown): unknown {
 }
 
 /**
- * With synchronous=NORMAL SQLite syncs a WAL at checkpoints alone. A power cut may take back whole
- * commits, never parts of one, and the server's log replays them. Automatic checkpoints swallow a
- * failed sync, so `WalUpkeep` makes them. There is no mmap, for an I/O error would then be a signal
- * instead of an exception that names the file.
+ * Opens a unit's SQLite file for writing, in WAL mode.
+ * - With synchronous=NORMAL, SQLite syncs only at checkpoints. A power cut may lose whole commits,
+ *   never parts of one, and the Raft log replays them.
+ * - Automatic checkpoints are off because they swallow a failed sync. `WalUpkeep` runs checkpoints
+ *   instead.
+ * - There is no mmap, because an I/O error would then be a signal instead of an exception that
+ *   names the file.
  */
 export function openToWrite(file: string): Database {
   return open(file, false, (database) => {
@@ -85,15 +97,19 @@ export function openToWrite(file: string): Database {
   });
 }
 
-/** Divides the memory for caches between this many open writers. */
+/**
+ * Limits this connection's page cache to an equal share of the memory for all `writers` open
+ * writers.
+ */
 export function limitWriterCache(database: Database, writers: number): void {
   const share = Math.floor(WRITER_CACHES_KIB_MAX / writers);
   database.pragma(`cache_size = -${Math.min(WRITER_CACHE_KIB, share)}`);
 }
 
 /**
- * Opens a generation that is not in force yet. A rollback journal keeps only pages that change, and
- * new rows change few of them; a WAL would write every page twice.
+ * Opens the new SQLite file into which a received snapshot is written. It uses a rollback journal,
+ * which saves only existing pages that change. Appended rows change few, whereas a WAL would write
+ * every page twice.
  */
 export function openToBuild(file: string): Database {
   return open(file, false, (database) => {
@@ -110,7 +126,10 @@ export function openToRead(file: string): Database {
   return open(file, true, (database) => database.pragma(`cache_size = -${READER_CACHE_KIB}`));
 }
 
-/** A server outlives a corrupt file, so no connection to it may be left open. */
+/**
+ * Opens a connection and runs `setUp`. If that fails, it closes the connection, because the server
+ * keeps running after it finds a corrupt file.
+ */
 function open(file: string, readonly: boolean, setUp: (database: Database) => unknown): Database {
   const database = new Sqlite(file, { readonly });
   try {
@@ -124,20 +143,20 @@ function open(file: string, readonly: boolean, setUp: (database: Database) => un
 }
 
 /**
- * A statement over the table `numbers` takes at most this many rows, which fit into the processor's
- * cache.
+ * Number of rows in the temporary table `numbers`, and thus the maximum rows per bulk insert. That
+ * many fit into the processor's cache.
  */
 export const NUMBERS = 1_024;
 const FEW = 32;
 
 /**
- * Adds a temporary table of the numbers 0 to NUMBERS - 1 to the connection. The file stays as it
- * is.
+ * Creates the temporary table `numbers` (0 to NUMBERS - 1), which bulk inserts use to split a blob
+ * into rows. The file is not changed.
  */
 export function addNumbers(database: Database): void {
   database.exec('CREATE TEMP TABLE numbers (i INTEGER PRIMARY KEY)');
-  // Joining two short lists takes half the time of a recursion over all numbers, and each
-  // connection to each unit's books needs the table.
+  // A cross join of two short lists takes half the time of a recursion over all numbers, which
+  // matters with a connection for each of many units.
   const sql = `WITH RECURSIVE n(i) AS (VALUES (0) UNION ALL SELECT i + 1 FROM n WHERE i < :last)
     INSERT INTO temp.numbers SELECT high.i * :few + low.i FROM n high CROSS JOIN n low
     WHERE high.i < :highs AND low.i < :few`;
@@ -146,9 +165,8 @@ export function addNumbers(database: Database): void {
 }
 
 /**
- * Locks the books for their one writer until the connection is closed. The operating system holds
- * the lock on a file beside the books, so that the lock ends with the process and readers need
- * none.
+ * Takes the single-writer lock of a unit's SQLite file, until the returned connection is closed. It
+ * is an OS lock on a separate `.lock` file, so it ends with the process and doesn't affect readers.
  */
 export function lockToWrite(file: string): Database {
   mkdirSync(dirname(file), { recursive: true });
@@ -161,8 +179,8 @@ export function lockToWrite(file: string): Database {
 }
 
 /**
- * Tells whether another program holds a lock on the file. Locks end, so the caller can wait and try
- * again.
+ * Whether `error` means that another program holds a lock on the SQLite file. The caller can wait
+ * and retry.
  */
 export function isLocked(error: unknown): boolean {
   const code = String((error as { code?: unknown } | null)?.code);

@@ -1,11 +1,15 @@
 /**
- * Our SQL is fixed, so a statement that SQLite refuses has met a corrupt schema or row. A flipped bit
- * in the header makes a file read-only, whereas missing rights stop at `assertWritable`.
+ * Error codes that indicate corruption. Our SQL is fixed, so a statement that SQLite refuses has
+ * met a corrupt schema or row. SQLITE_READONLY counts because a flipped header bit causes it, and
+ * `assertWritable` has ruled out missing permissions.
  */
 const CORRUPT =
   /^(books_rotten|copy_differs|SQLITE_(CORRUPT|NOTADB|IOERR_((SHORT_)?READ|CORRUPTFS)|ERROR|CONSTRAINT|MISMATCH|TOOBIG|READONLY$))/;
 
-/** False if an error of reading the books says nothing about them, as a lock or a lack of memory. */
+/**
+ * Whether an error from accessing a unit's SQLite file means that the file is corrupt. False for
+ * other causes, such as a lock or a lack of memory.
+ */
 export function isCorruption(error: Error): boolean {
   if (error.name === 'BooksDamage')
     return error.cause === undefined || isCorruption(error.cause as Error);

@@ -1,12 +1,12 @@
 /**
- * The CRC-32 is computed by slicing by eight: table k holds the CRC of a byte followed by k zero
- * bytes. The tables fit little-endian hosts.
+ * Lookup tables for slicing-by-8 CRC-32: table k holds the CRC of a byte followed by k zero bytes.
+ * They assume a little-endian host.
  */
 const TABLES = makeTables();
 
 /**
- * Gives the CRC-32 of `count` words from `offset`, as zlib.crc32 does. For rows of this size it is
- * about twice as fast: it needs no view and no call out of JavaScript.
+ * Returns the CRC-32 of `count` words from `offset`, equal to zlib.crc32. For short rows it is
+ * about twice as fast, because it needs no view and no native call.
  */
 export function crc32OfWords(words: Uint32Array, offset: number, count: number): number {
   const end = offset + count;
@@ -36,7 +36,9 @@ export function crc32OfWords(words: Uint32Array, offset: number, count: number):
   return ~crc >>> 0;
 }
 
-/** This is for a few bytes, where a call out of JavaScript would cost more than the sum. */
+/**
+ * Returns the CRC-32 of a few bytes, for which a native call would cost more than the computation.
+ */
 export function crc32OfBytes(bytes: Uint8Array): number {
   let crc = -1;
   for (let at = 0; at < bytes.length; at++) crc = TABLES[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8);

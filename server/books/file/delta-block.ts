@@ -1,7 +1,8 @@
 /**
- * A delta block holds rows of one width that differ little from each other. The first row is whole.
- * Each further row has, for every 32 words, a mask of those that differ from the row before, and then
- * these words. The block ends with the CRC-32 of all before it, as a row of `appendCrc` does.
+ * Delta encoding for fixed-width rows that differ little from each other. The first row is stored
+ * whole. Each further row has, for every 32 words, a bit mask of the words that differ from the
+ * previous row, followed by those words. A CRC-32 ends the block, so a block of one row equals the
+ * result of `appendCrc`.
  */
 import { crc32 } from 'node:zlib';
 import { WORD_BYTES } from '../../../ledger/layout.ts';
@@ -10,7 +11,10 @@ import { copyWords, WordBuffer, wordsOf } from '../../../ledger/words.ts';
 const MASK_BITS = 32;
 let room = new Uint32Array(0);
 
-/** The block is good until the next call. */
+/**
+ * Delta-encodes rows of `rowWords` words into one block with a CRC-32. The result is valid until
+ * the next call.
+ */
 export function packDeltas(rows: Uint32Array, rowWords: number): Uint8Array {
   if (room.length <= 2 * rows.length) room = new Uint32Array(2 * rows.length + 1);
   const block = room;
@@ -34,7 +38,7 @@ export function packDeltas(rows: Uint32Array, rowWords: number): Uint8Array {
   return new Uint8Array(block.buffer, 0, (to + 1) * WORD_BYTES);
 }
 
-/** Returns the rows of a block, or null if it is corrupt. */
+/** Decodes a delta-encoded block into its rows. Returns null if it is corrupt. */
 export function unpackDeltas(stored: Uint8Array, rowWords: number): Uint32Array | null {
   const end = stored.length / WORD_BYTES - 1;
   if (!Number.isInteger(end) || end < rowWords) return null;

@@ -18,7 +18,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** Writes books that consist of this many folds. */
+/** Writes a unit's SQLite file by committing `writeBatches` batches. */
 function write(path: string, writeBatches: number): void {
   prepareFile(path, UNIT, 'c');
   const writer = new BooksWriter(path, UNIT);
@@ -29,7 +29,7 @@ function write(path: string, writeBatches: number): void {
   writer.close();
 }
 
-test('what is left of the former WAL, kept there by a reader, is never taken for part of the next file', () => {
+test('an old WAL that a reader has kept open is never applied to the next generation', () => {
   write(file, 1);
   // An open reader keeps the writer's close from removing the WAL.
   const reader = new Sqlite(file, { readonly: true });
@@ -52,7 +52,7 @@ test('what is left of the former WAL, kept there by a reader, is never taken for
   expect(verifyBooks(file, () => {})).toMatchObject({ index: 5, difference: null });
 });
 
-test('a start removes former generations and those that an older release has half built, and nothing else', () => {
+test('startup removes old generations and those that an older release has half built, and nothing else', () => {
   write(file, 1);
   for (const writeBatches of [2, 3]) {
     const next = nextGeneration(file);

@@ -14,47 +14,50 @@ import { syncPath } from '../../system/files/sync-path.ts';
 import { CHECKED_ENDING } from './last-check.ts';
 
 /**
- * Names the generation that is built beside the one in force.
+ * Returns the path of the next generation of a unit's SQLite file: the file into which a snapshot
+ * is received while the current one stays in use.
  *
- * The file of a unit's books is its first generation, or a link to a later one that was copied from
- * another replica. SQLite follows the link, so each generation has a WAL of its own. A generation
- * that took the place of the file itself would be read together with what is left of the former
- * WAL.
+ * `file` is either the first generation or a symlink to a later one. SQLite follows the link, so
+ * each generation has its own WAL. A new file renamed over the old one would be read together with
+ * the old WAL.
  *
- * The zero in the name marks a generation that is built with a journal. Names without it belong to
- * a release that builds without one, and whose half-built files are not sound.
+ * The leading zero in the name marks a generation that is built with a journal. Names without it
+ * come from a release that builds without one, whose half-built files are unusable.
  */
 export function nextGeneration(file: string): string {
   return join(dirname(file), `${stem(file)}.generation-0${generationOf(file) + 1}.sqlite`);
 }
 
 /**
- * Puts a generation in force by one rename, so that a crash leaves either the old one or the new
- * one. The switch is durable when this returns.
+ * Atomically replaces `file` with a symlink to `generation`, a completed snapshot file. A crash
+ * leaves either the old or the new one. The switch is durable on return.
  */
 export function switchGeneration(file: string, generation: string): void {
   const draft = `${file}.link`;
   rmSync(draft, { force: true });
   symlinkSync(basename(generation), draft);
-  // The name of the generation must be durable before the link that leads to it.
+  // The generation's directory entry must be durable before the link to it.
   syncPath(dirname(file));
   renameSync(draft, file);
   syncPath(dirname(file));
 }
 
-/** Removes a generation that is not in force, with whatever SQLite keeps beside it. */
+/** Deletes a snapshot file (generation) that is not in use, with its journal and WAL files. */
 export function removeGeneration(generation: string): void {
   for (const end of ['', '-journal', '-wal', '-shm']) rmSync(generation + end, { force: true });
 }
 
-/** Removes all generations but the one in force and the next one, whose copy may continue. */
+/**
+ * Deletes obsolete versions (generations) of a unit's SQLite file: all except the current one and
+ * the next, whose snapshot transfer may resume.
+ */
 export function dropOtherGenerations(file: string): void {
   const current = isLink(file) ? readlinkSync(file) : basename(file);
   const next = basename(nextGeneration(file));
   const prefix = `${stem(file)}.generation-`;
   for (const name of readdirSync(dirname(file))) {
     const former = name.startsWith(prefix) && !name.startsWith(current) && !name.startsWith(next);
-    // Once a later generation is in force, the WAL of the first one is of no use.
+    // Once a later generation is in use, the first one's WAL and check result are obsolete.
     const ofFirst =
       current !== basename(file) &&
       ['-wal', '-shm', CHECKED_ENDING].includes(name.slice(basename(file).length));
@@ -63,7 +66,10 @@ export function dropOtherGenerations(file: string): void {
   }
 }
 
-/** Removes the books durably, with all generations and whatever SQLite keeps beside them. */
+/**
+ * Durably deletes a unit's SQLite file, with all its generations (snapshot files) and auxiliary
+ * files.
+ */
 export async function removeAllGenerations(file: string): Promise<void> {
   const folder = dirname(file);
   if (!existsSync(folder)) return;
@@ -72,7 +78,10 @@ export async function removeAllGenerations(file: string): Promise<void> {
   if (names.length > 0) syncPath(folder);
 }
 
-/** Gives the number of the generation in force, which is 0 for the first. */
+/**
+ * Returns the number in the name of the generation that `file` links to, or 0 if `file` is not a
+ * link.
+ */
 function generationOf(file: string): number {
   if (!isLink(file)) return 0;
   const number = /\.generation-(\d+)\.sqlite$/.exec(readlinkSync(file))?.[1];
@@ -89,8 +98,8 @@ function stem(file: string): string {
 }
 
 /**
- * Makes commits durable that only the WAL has. Commits that a checkpoint took out of it are durable
- * already.
+ * Syncs the file's WAL and directory, which makes all commits durable. Checkpointed commits already
+ * are.
  */
 export function syncWal(file: string): void {
   const wal = `${realpathSync(file)}-wal`;

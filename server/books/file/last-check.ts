@@ -1,16 +1,22 @@
 import { readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 
-/** The name of the file that tells of the last check is that of the generation, with this ending. */
+/**
+ * Suffix of the marker file, next to a unit's SQLite file, that records the time and result of the
+ * last corruption check.
+ */
 export const CHECKED_ENDING = '-checked';
 
 export interface LastCheck {
-  /** The check ended at this time of the wall clock. */
+  /** Wall-clock time at which the corruption check ended. */
   readonly endedMs: number;
-  /** What it has found corrupt, or null. */
+  /** Description of the corruption found, or null if there was none. */
   readonly corruption: string | null;
 }
 
-/** Gives null if the generation in force was never checked. */
+/**
+ * Returns the result of the last corruption check of a unit's current SQLite file, or null if it
+ * was never checked.
+ */
 export function readLastCheck(file: string): LastCheck | null {
   const path = realpathSync(file) + CHECKED_ENDING;
   const stat = statSync(path, { throwIfNoEntry: false });
@@ -18,7 +24,10 @@ export function readLastCheck(file: string): LastCheck | null {
   return { endedMs: stat.mtimeMs, corruption: readFileSync(path, 'utf8').trim() || null };
 }
 
-/** Notes a check that has ended now. If the note is lost, the books are only checked again. */
+/**
+ * Records the result of a corruption check that has just ended (null: intact). A failed write is
+ * ignored, because it only causes another check.
+ */
 export function noteCheck(file: string, corruption: string | null): LastCheck {
   try {
     writeFileSync(realpathSync(file) + CHECKED_ENDING, corruption ?? '', {

@@ -46,13 +46,13 @@ function accountsIn(path: string): unknown {
   return count;
 }
 
-test('what a process left in the WAL is in the file alone before anything else happens', () => {
+test('the WAL that a dead process left is checkpointed before anything else happens', () => {
   takeInWal(file);
   expect(existsSync(wal)).toBe(false);
   expect(accountsIn(file)).toBe(3);
 });
 
-test('nothing comes into the file before the WAL was written anew', () => {
+test('nothing is checkpointed before the WAL is rewritten', () => {
   const before = readFileSync(file);
   mkdirSync(`${wal}.tmp`);
   expect(() => takeInWal(file)).toThrow('EISDIR');
@@ -60,7 +60,7 @@ test('nothing comes into the file before the WAL was written anew', () => {
   expect(existsSync(wal)).toBe(true);
 });
 
-test('while somebody reads the books the WAL stays, written anew where it lies', () => {
+test('while another program reads the books, the WAL is kept and rewritten in place', () => {
   const reader = openToRead(file);
   reader.prepare('SELECT * FROM meta').get();
   const before = readFileSync(wal);
@@ -71,7 +71,7 @@ test('while somebody reads the books the WAL stays, written anew where it lies',
   reader.close();
 });
 
-test('a server waits for somebody who writes in the books, and says so', async () => {
+test('a server waits for another program that writes the books, and logs that', async () => {
   const writer = openToWrite(file);
   writer.exec('BEGIN IMMEDIATE');
   expect(() => takeInWal(file)).toThrow('database is locked');
@@ -81,7 +81,7 @@ test('a server waits for somebody who writes in the books, and says so', async (
   writer.close();
 });
 
-test('who locks the books behind that wait does not keep them from being opened', async () => {
+test('a lock taken after the wait at startup does not keep the books from being opened', async () => {
   const opened = booksFile(folder, 1);
   const other = openToWrite(opened);
   other.prepare('SELECT * FROM meta').get();
@@ -100,7 +100,7 @@ test('who locks the books behind that wait does not keep them from being opened'
   }
 });
 
-test('books whose WAL could not be written anew are not taken for taken in', async () => {
+test('books whose WAL could not be rewritten are not reported as recovered', async () => {
   mkdirSync(`${wal}.tmp`);
   expect(await waitForLocks([file], () => {})).toEqual(new Set());
   rmdirSync(`${wal}.tmp`);

@@ -17,17 +17,16 @@ import { isLocked } from './connection.ts';
 const CHUNK_BYTES = 1 << 20;
 
 /**
- * Takes the commits that a dead process left in the WAL into the file, before anybody else uses the
- * file.
+ * Checkpoints the commits that a dead process left in the WAL. Call it before anything else uses
+ * the file.
  *
- * After a failed sync only the system's cache may have these commits. The system takes them for
- * written, so that no later sync brings them to the disk. A checkpoint writes them anew, but needs
- * a durable WAL: otherwise a power cut may leave a part of them in the file, with nothing to
- * complete it. The WAL is therefore written anew first, into a new file that takes its place, for a
- * power cut may tear what is overwritten.
+ * After a failed fsync these commits may exist only in the OS page cache, marked clean, so no later
+ * fsync writes them. A checkpoint rewrites them, but needs a durable WAL, or a power cut could
+ * leave them half applied. So the WAL is first copied to a new file that replaces it, because a
+ * power cut can tear an overwrite.
  *
- * While another program has the books open nobody may take its WAL away. The same bytes are then
- * written over the WAL, which stays. If that program is writing, this throws an error for which
+ * If another program has the file open, its WAL can't be replaced. The WAL is then overwritten with
+ * the same bytes, and not checkpointed. If that program is writing, this throws an error for which
  * `isLocked` is true.
  */
 export function takeInWal(file: string): void {
@@ -54,8 +53,8 @@ function sizeOf(path: string): number {
 }
 
 /**
- * Gives true if nobody else can open the file until the connection is closed. Otherwise another
- * program has the file open, and can't write in it until then.
+ * Tries to lock the file exclusively, and returns true on success. If another program has the file
+ * open, it takes only the write lock and returns false.
  */
 function holdAlone(database: Database): boolean {
   database.pragma('locking_mode = EXCLUSIVE');
@@ -81,14 +80,14 @@ function openToTouch(path: string, readonly = false): Database {
   }
 }
 
-/** SQLite opens the WAL with the first read, not with the file. */
+/** Makes SQLite open the WAL, which it does only at the first read. */
 function touch(database: Database): void {
   database.prepare('SELECT count(*) FROM sqlite_schema').get();
 }
 
 /**
- * Whoever closes a file last takes its WAL in, unless that connection can only read. A reader that
- * is closed after the writer therefore leaves the WAL where it is.
+ * Closes the connection without a checkpoint. SQLite checkpoints when the last connection closes,
+ * unless that one is read-only, so a temporary reader is closed last.
  */
 function leave(database: Database): void {
   if (database.inTransaction) database.exec('ROLLBACK');
@@ -106,7 +105,7 @@ function replace(wal: string): void {
   } catch (error) {
     rmSync(draft, { force: true });
     if (!['ENOSPC', 'EDQUOT'].includes((error as { code: string }).code)) throw error;
-    // The disk is full, or this user's share of it, so the WAL can only be overwritten.
+    // The disk or the user's quota is full, so the WAL can only be overwritten in place.
     copy(wal, wal);
     return;
   }
@@ -115,8 +114,8 @@ function replace(wal: string): void {
 }
 
 /**
- * Copies the bytes themselves. A copy within the file system may share blocks, of which the disk
- * possibly never got the data.
+ * Copies a file by reading and writing its bytes, and syncs the target. A file-system copy might
+ * share blocks (reflink) whose data never reached the disk.
  */
 function copy(from: string, to: string): void {
   const source = openSync(from, 'r');
@@ -141,14 +140,17 @@ function copy(from: string, to: string): void {
   }
 }
 
-/** The checkpoint that SQLite makes with the last `close` does not report a failed sync. */
+/**
+ * Runs an explicit checkpoint, because the implicit one at the last `close` does not report a
+ * failed sync.
+ */
 function checkpoint(database: Database): void {
   database.exec('ROLLBACK');
   database.pragma('checkpoint_fullfsync = ON');
   try {
     database.pragma('wal_checkpoint(TRUNCATE)');
   } catch (error) {
-    // The disk is full, but the WAL durably has all commits, so nothing is lost.
+    // On a full disk the commits stay in the WAL, which is durable, so nothing is lost.
     if ((error as { code?: unknown }).code !== 'SQLITE_FULL') throw error;
   }
 }

@@ -1,10 +1,11 @@
 /**
- * Notes are stored so that they can be erased. SQLite leaves stale bytes in a page when it
- * moves rows to another, even with `secure_delete`. It never moves the rows of a table that only
- * grows at its end and whose rows keep their size. So all that tells of a note's content lies in
- * such tables, and an erasure overwrites it in place with as many bytes. No B-tree has a key that
- * is made of the content. Archived notes are deleted with care (notes/delete.ts).
- * What remains then is the WAL, which `BooksWriter.emptyWal` removes.
+ * Transfer notes (remittance data) are stored so that they can be erased without a trace. SQLite
+ * leaves stale bytes in a page when it moves rows to another, even with `secure_delete`. But it
+ * never moves the rows of an append-only table whose rows keep their size. So everything derived
+ * from a note's content is stored in such tables, and an erasure overwrites it in place with as
+ * many bytes. No B-tree key is derived from the content. Archiving deletes notes with special care
+ * (notes/delete.ts).
+ * The last copies are then in the WAL, which `BooksWriter.emptyWal` truncates.
  */
 
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
@@ -12,7 +13,10 @@ import { EventRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { ERASURE_REASON_WORD, ErasureReason, NoteWord } from '../../../ledger/note.ts';
 import { IS_ASKED_ERASURE } from './checksums/layouts.ts';
 
-/** Tells whether the EVENT row at `at` meets the condition of the index event_erasure. */
+/**
+ * Whether the audit event at `at` is the erasure of a note at a user's request. The partial index
+ * event_erasure has exactly these events.
+ */
 export function isAskedErasure(events: Uint32Array, at: number): boolean {
   return (
     (events[at + EventRowWord.kind]! & 0xff) === RECORD_KIND.erasure &&
@@ -21,10 +25,11 @@ export function isAskedErasure(events: Uint32Array, at: number): boolean {
 }
 
 /**
- * - note_row: blocks of notes, which stand for their events too (notes/block.ts).
- * - note_part and note_reference: the index of references (notes/references.ts).
- * - note_erasure: at most one row, with `Books.erasedIndex`.
- * - event_erasure: the events of the erasures that users have asked for.
+ * Schema of the tables for transfer notes.
+ * - note_row: blocks of notes, from which their audit events are derived (notes/block.ts).
+ * - note_part, note_reference: the index of notes by reference (notes/references.ts).
+ * - note_erasure: at most one row, with the log index `Books.erasedIndex`.
+ * - event_erasure: a partial index of the erasure events that users have requested.
  */
 export const NOTE_TABLES = `
   CREATE TABLE note_row (
@@ -50,7 +55,9 @@ export const NOTE_TABLES = `
   CREATE INDEX event_erasure ON event (sequence) WHERE ${IS_ASKED_ERASURE};
 `;
 
-/** SQL counts bytes from 1. */
+/** Position of the content in a packed transfer note, as a 1-based byte offset for SQL's substr. */
 export const CONTENT_BYTE = NoteWord.content * WORD_BYTES + 1;
-/** The row timestamp and the CRC-32 follow the notes of a block. */
+/**
+ * Length of the trailer of a block of notes: 2 words for the row timestamp and 1 for the CRC-32.
+ */
 export const TRAILER_WORDS = 3;

@@ -4,9 +4,9 @@ import { CONTENT_BYTE, TRAILER_WORDS } from './note-tables.ts';
 import { bigEndianHex, integer } from './views.ts';
 import { ONCE, WITH_BYTES } from './whole-rows.ts';
 
-// The content of a note is a protobuf message, whose fields are in order and shorter than 2^14
-// bytes. The view takes one field after the other off the front of the column `rest`. Like that of
-// all views, its text must never change.
+// SQL for the view `note`. A note's content is a protobuf message whose fields are in order and
+// shorter than 2^14 bytes. The view strips one field after another off the front of the column
+// `rest`. Its text is part of the stored schema, and must never change.
 
 const TEXTS = ['reference', 'text', 'party_name', 'party_account'];
 
@@ -14,8 +14,9 @@ const byteOf = (blob: string, at: number): string => `(instr(b, substr(${blob}, 
 const isLong = (blob: string): string => `(substr(${blob}, 2, 1) >= x'80')`;
 const lengthOf = (blob: string): string =>
   `(${byteOf(blob, 2)} + iif(${isLong(blob)}, (${byteOf(blob, 3)} - 1) * 128, 0))`;
-/** These give the value of the field that a blob begins with, and all that follows the field. */
+/** SQL for the value of the length-delimited protobuf field with which `blob` begins. */
 const fieldOf = (blob: string): string => `substr(${blob}, 3 + ${isLong(blob)}, ${lengthOf(blob)})`;
+/** SQL for the bytes of `blob` after its first protobuf field. */
 const after = (blob: string): string => `substr(${blob}, 3 + ${isLong(blob)} + ${lengthOf(blob)})`;
 
 function hasField(blob: string, number: number): string {
@@ -30,8 +31,8 @@ const METADATA = `(WITH RECURSIVE pairs(more) AS (SELECT rest WHERE ${hasField('
         FROM (SELECT ${fieldOf('more')} AS pair FROM pairs ${ONCE}) ${ONCE}))`;
 
 /**
- * Gives each note of each block as `row`. The recursion has only places and serves one block at a
- * time, so SQLite puts no text into a temporary file.
+ * Returns SQL that splits each block of notes into one `row` per note. The recursion handles only
+ * offsets, one block at a time, so that SQLite writes no erasable text to a temporary file.
  */
 function noteRows(): string {
   const byte = (at: string, i: number): string =>
@@ -45,7 +46,10 @@ function noteRows(): string {
     FROM note_row CROSS JOIN bytes CROSS JOIN json_each((${places})) AS place ${ONCE}`;
 }
 
-/** A text that a note lacks is NULL, and `metadata` is a JSON object. */
+/**
+ * Returns the CREATE VIEW statement for `note`, which decodes transfer notes into columns. Missing
+ * texts are NULL, and `metadata` is a JSON object.
+ */
 export function noteView(): string {
   const word = (at: number): string => integer(at, 4);
   let rows = `SELECT ${integer(NoteWord.sequence, 8)} AS sequence,

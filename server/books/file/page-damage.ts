@@ -1,28 +1,34 @@
 import { closeSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
 
-/** What a disk may do to a page (docs/concepts/guarantees.md). */
+/**
+ * Kinds of disk fault that tests and the simulator can inject into a page
+ * (docs/concepts/guarantees.md).
+ */
 export const DAMAGES = ['flipped', 'zeroed', 'cut off', 'stale', 'misplaced'] as const;
 export type Damage = (typeof DAMAGES)[number];
 
-/** SQLite's header of a page and its first pointers to rows lie within so many bytes. */
+/** Number of leading bytes of an SQLite page that hold its header and first cell pointers. */
 const HEAD_BYTES = 16;
 
 export interface PageDamage {
   readonly kind: Damage;
-  /** The page begins at this byte of the file. */
+  /** Byte offset of the page in the file. */
   readonly offset: number;
   readonly pageBytes: number;
-  /** Pages lie this far apart, if there is something between them. */
+  /** Distance in bytes between the starts of consecutive pages. Defaults to `pageBytes`. */
   readonly stride?: number;
-  /** Former contents of the file. A page that none of them has was zeros. */
+  /**
+   * Earlier contents of the file, from which a 'stale' page is taken. If none has a different page
+   * there, zeros are used.
+   */
   readonly older: readonly Buffer[];
-  /** A misplaced page may also have been meant for one of these files. */
+  /** Contents of other files, from which a 'misplaced' page may be taken. */
   readonly others?: readonly Buffer[];
-  /** Draws a whole number from 0 up to, but not including, `end`. */
+  /** Returns a random integer from 0 to `end` - 1. */
   below(end: number): number;
 }
 
-/** Damages one page in place. The result is false if the file stays as it was. */
+/** Injects a fault into one page of a file, in place. Returns false if the file did not change. */
 export function damagePage(file: string, damage: PageDamage): boolean {
   const { kind, offset, pageBytes } = damage;
   const bytes = readFileSync(file);
@@ -37,7 +43,7 @@ export function damagePage(file: string, damage: PageDamage): boolean {
   return kind === 'cut off' || !wrong.equals(page);
 }
 
-/** Gives undefined for a page of zeros. */
+/** Returns the faulty content to write over a page, or undefined for all zeros. */
 function wrongPage(bytes: Buffer, page: Buffer, damage: PageDamage): Buffer | undefined {
   const { kind, offset, stride = damage.pageBytes, older, others = [] } = damage;
   const pick = <T>(all: readonly T[]): T | undefined => all[damage.below(all.length || 1)];
@@ -45,12 +51,12 @@ function wrongPage(bytes: Buffer, page: Buffer, damage: PageDamage): Buffer | un
   if (kind === 'stale')
     return pick(older.map((old) => pageOf(old)).filter((old) => !old.equals(page)));
   if (kind === 'misplaced') {
-    // The same page of a similar file is the hardest to tell from the right one.
+    // The page at the same offset of a similar file is the hardest to detect.
     const anywhere = (offset % stride) + damage.below(Math.ceil(bytes.length / stride)) * stride;
     return pick([pageOf(bytes, anywhere), ...others.map((other) => pageOf(other))]);
   }
   if (kind !== 'flipped') return undefined;
-  // Most bytes of a page may be unused, so those that mean something are preferred.
+  // Prefer header and non-zero bytes, because most of a page may be unused.
   const used = [...page.keys()].filter((at) => page[at] !== 0);
   const at = pick([damage.below(HEAD_BYTES), pick(used) ?? 0, damage.below(page.length)])!;
   const flipped = Buffer.from(page);

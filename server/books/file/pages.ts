@@ -1,6 +1,9 @@
 import type { Database } from 'better-sqlite3';
 
-/** A file does not shrink when rows are deleted: SQLite keeps their pages, and uses them again. */
+/**
+ * Bytes of an SQLite file in used and in free pages. Deleting rows doesn't shrink the file: SQLite
+ * reuses the free pages.
+ */
 export interface Pages {
   readonly usedBytes: number;
   readonly freeBytes: number;

@@ -9,7 +9,8 @@ import { chunks, NUMBER_BYTES, numberAt, slice, u64Column } from './columns.ts';
 import { NUMBERS } from './connection.ts';
 import { appendCrc, stripCrc } from './with-crc.ts';
 
-// requested_row has the amounts that were requested where others were booked.
+// The table requested_row stores the requested amount of each transfer that booked a different one,
+// such as a balancing transfer.
 
 const TABLE = 'requested_row';
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
@@ -43,7 +44,10 @@ export function insertRequested(database: Database, rows: Uint32Array): void {
     );
 }
 
-/** Gives REQUESTED rows in time order. */
+/**
+ * Returns up to `limit` rows of requested amounts (where another amount was booked) with timestamps
+ * in (`after`, `through`], ascending.
+ */
 export function requestedBetween(
   file: CheckedFile,
   after: bigint,
@@ -55,7 +59,10 @@ export function requestedBetween(
   return concat(file.reading(TABLE, read).map((columns) => rowOf(file, columns)));
 }
 
-/** Gives a REQUESTED row or null for each timestamp. */
+/**
+ * Returns, for each transfer row timestamp (2 words each), the row with its requested amount, or
+ * null if none is stored because it equals the booked amount.
+ */
 export function requestedAt(file: CheckedFile, timestamps: Uint32Array): (Uint32Array | null)[] {
   const at = (_: unknown, i: number): Uint32Array | null => {
     const found = tableOf(file.database, TABLE).get<Columns>(u64At(timestamps, 2 * i));

@@ -4,26 +4,32 @@ import { wordsOf } from '../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 import { crcChange } from './row-crcs.ts';
 
-// Transfers that are booked one after the other share most words of their rows. A block holds such
-// rows, and each shared word only once. It is not compressed any further, so that SQL alone finds
-// each word (views.ts).
+// Format of a block of transfer rows. Consecutive transfers share most words, so a block stores
+// each shared word once. There is no further compression, so that plain SQL can find each word
+// (views.ts).
 //
-//   40 bytes   for each word of a TRANSFER row its place among the words below, counted from 1
-//   1 byte     the count of rows
-//   1 byte     the width: so many words vary
+//   40 bytes   for each word of a TRANSFER row, its 1-based position among the words below
+//   1 byte     the number of rows
+//   1 byte     the width: the number of words that vary between rows
 //   2 bytes    zeros
-//   words      those that are shared, then the varying ones row by row
-//   1 word     the CRC-32 of all before it
+//   words      the shared words, then the varying words row by row
+//   1 word     CRC-32 of all preceding bytes
 //
-// A varying word has its place in the first row, and lies `width` words further on in each next one.
+// The position of a varying word is that in the first row. Each later row adds `width` to it.
 
 export const COUNT_BYTE = TRANSFER_ROW_WORDS;
 export const WIDTH_BYTE = COUNT_BYTE + 1;
 export const HEADER_WORDS = TRANSFER_ROW_WORDS / WORD_BYTES + 1;
-/** SQL reads the bytes of the header as characters of ASCII, so none may pass 127. */
+/**
+ * Maximum number of transfer rows in a block. The SQL views read header bytes as ASCII characters,
+ * so the count must stay below 128.
+ */
 export const BLOCK_ROWS_MAX = 120;
 
-/** Gives the length of a block, with its CRC-32. */
+/**
+ * Returns the length in words, CRC-32 included, of a block of `count` transfer rows in which
+ * `width` words vary.
+ */
 export function blockWords(count: number, width: number): number {
   return HEADER_WORDS + TRANSFER_ROW_WORDS + (count - 1) * width + 1;
 }
@@ -35,16 +41,21 @@ const ROW_WORDS = TRANSFER_ROW_WORDS;
 const firstRow = new Uint32Array(ROW_WORDS);
 const crcs = new Uint32Array(BLOCK_ROWS_MAX);
 
-/** Reads the rows of a block, which ascend by their timestamps. */
+/**
+ * Decoder for one stored block of transfer rows, in which words common to all rows are stored once.
+ * Rows ascend by timestamp.
+ */
 export class RowBlock {
   readonly count: number;
   readonly #width: number;
   readonly #places: Uint8Array;
   readonly #words: Uint32Array;
-  /** The word with place 0 would lie here. */
+  /**
+   * Offset to add to a 1-based word position from the block's header to get an index into `#words`.
+   */
   readonly #origin: number;
 
-  /** Gives null if the block is damaged. */
+  /** Parses a stored block. Returns null if its length or CRC-32 is wrong. */
   static unpack(stored: Uint8Array): RowBlock | null {
     const [count, width] = [stored[COUNT_BYTE]!, stored[WIDTH_BYTE]!];
     if (stored.length !== blockWords(count, width) * WORD_BYTES) return null;
@@ -75,7 +86,7 @@ export class RowBlock {
     return (BigInt(this.#word(row, TIMESTAMP + 1)) << 32n) | BigInt(this.#word(row, TIMESTAMP));
   }
 
-  /** Counts the rows that were booked before this time. */
+  /** Returns the number of rows in the block with a row timestamp below `timestamp`. */
   countBefore(timestamp: bigint): number {
     if (timestamp <= 0n) return 0;
     const [lo, hi] = [Number(timestamp & 0xffff_ffffn), Number(timestamp >> 32n)];
@@ -93,7 +104,10 @@ export class RowBlock {
     for (let word = 0; word < ROW_WORDS; word += 1) to[at + word] = this.#word(row, word);
   }
 
-  /** Copies `count` rows from `begin` on. Going word by word is several times as fast as `copyRow`. */
+  /**
+   * Copies `count` rows, starting with row `begin`, to `to[at]`. It goes column by column, which is
+   * several times faster than `copyRow`.
+   */
   copyRows(begin: number, count: number, to: Uint32Array, at: number): void {
     const words = this.#words;
     const end = at + count * ROW_WORDS;
@@ -110,7 +124,10 @@ export class RowBlock {
     return rows;
   }
 
-  /** Gives what `transfersSum` gives for the rows, without unpacking them. */
+  /**
+   * Sum of the CRC-32s of the block's rows, computed without unpacking them. It corresponds to
+   * `transfersSum` of the rows.
+   */
   get crcSum(): number {
     const { count } = this;
     const words = this.#words;
@@ -130,13 +147,16 @@ export class RowBlock {
     return sum;
   }
 
-  /** True if any row has one of these bits in that word. */
+  /** Whether any row of the block has one of `bits` set in its word number `word`. */
   hasBits(word: number, bits: number): boolean {
     for (let row = 0; row < this.count; row += 1) if (this.#word(row, word) & bits) return true;
     return false;
   }
 
-  /** The word of the next row lies so much further on. */
+  /**
+   * Returns the distance between this word's values in consecutive rows: 0 if all rows share it,
+   * otherwise the block's width.
+   */
   #stepOf(word: number): number {
     return this.#places[word]! > ROW_WORDS - this.#width ? this.#width : 0;
   }

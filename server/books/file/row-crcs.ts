@@ -1,18 +1,21 @@
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { crc32OfWords } from './crc32.ts';
 
-// A CRC-32 is linear: a bit that changes in a row always changes the same bits of the row's CRC.
-// Rows of a block differ from the first in a few words, so only these need any work.
+// Incremental CRC-32 of transfer rows. CRC-32 is linear: flipping a given bit of a row always flips
+// the same bits of its CRC. The rows of a block differ from the first in few words, so only those
+// words need work.
 
 const CHECKED_WORDS = TransferRowWord.crc;
 const WORD_TABLE = 4 * 256;
 /**
- * For each byte of a row, this tells what each change of it does to the CRC. The words that the CRC
- * does not cover have zeros.
+ * Lookup table: for each byte position of a transfer row and each XOR difference in it, the XOR
+ * difference of the row's CRC-32. It is 0 for words that the CRC doesn't cover.
  */
 const CHANGES = makeChanges();
 
-/** Tells which bits of a row's CRC-32 change if these bits of one of its words do. */
+/**
+ * Returns the bits of a transfer row's CRC-32 that flip when `bits` flip in its word number `word`.
+ */
 export function crcChange(word: number, bits: number): number {
   const table = word * WORD_TABLE;
   return (

@@ -3,9 +3,12 @@ import { crc32 } from 'node:zlib';
 const EMPTY = JSON.stringify({ nextNumber: 1, runs: {} });
 
 /**
- * run_list has a RunList (runs/list.ts) as JSON. It repeats meta.transfer_count, so that an outdated list shows.
- * run_segment leads from a key, as big-endian bytes, to a segment (runs/segment.ts), and that to the
- * rows of run_block (runs/block.ts).
+ * Schema of the LSM indexes' sorted runs.
+ * - run_list: one row, with a `RunList` as JSON. It repeats meta.transfer_count, so that a stale
+ *   list is detected.
+ * - run_segment: maps a run and a big-endian key to a segment, which describes several blocks
+ *   (runs/segment.ts).
+ * - run_block: the blocks of sorted entries (runs/block.ts).
  */
 export const RUN_TABLES = `
   CREATE TABLE run_list (

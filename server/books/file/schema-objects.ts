@@ -3,7 +3,10 @@ import { createSchema } from './schema.ts';
 
 let model: ReadonlyMap<string, string> | undefined;
 
-/** Gives the `objectsOf` new books. */
+/**
+ * Returns the expected schema: the SQL of each table, index and view in a freshly created file, by
+ * kind and name.
+ */
 export function modelObjects(): ReadonlyMap<string, string> {
   model ??= withEmptyBooks(objectsOf);
   return model;
@@ -19,9 +22,11 @@ export function withEmptyBooks<T>(use: (database: Database) => T): T {
   }
 }
 
-/** Maps the kind and name of each table, index and view to the SQL that makes it. */
+/**
+ * Returns the SQL that creates each table, index and view of the database, keyed by kind and name.
+ */
 export function objectsOf(database: Database): Map<string, string> {
-  // One flipped bit turns a text into a blob of the same bytes, which joining would hide.
+  // One flipped bit can turn a text into a blob of the same bytes, which concatenation would hide.
   const text = (column: string) => `iif(typeof(${column}) = 'text', ${column}, quote(${column}))`;
   const sql = `SELECT ${text('type')} || ' ' || ${text('name')} || ' of ' || ${text('tbl_name')},
       iif(sql IS NULL, 'automatic', ${text('sql')})

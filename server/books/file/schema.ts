@@ -17,25 +17,29 @@ import { pagesOf } from './pages.ts';
 import { RUN_TABLES } from './run-tables.ts';
 import { views } from './views.ts';
 
-/** Older books are converted before they are opened (upgrade/convert.ts). */
+/**
+ * Format version of a unit's SQLite file. Files of older formats are converted before they are
+ * opened (upgrade/convert.ts).
+ */
 export const FORMAT_VERSION = 17;
 
 /**
- * Ids are stored big-endian, so that the order of blobs is the order of numbers. Rows have the
- * packed forms of ledger/layout.ts:
- * - transfer_row.row: a block of rows (stored-row.ts). The table has rows of all legs. Sorted runs
- *   (run-tables.ts) lead to them by id and by user data, and have the history of balances.
- * - transfer_id: the burnt ids. `burnt` is 2^32 + the CRC-32 of (id, timestamp), because nothing
- *   else in the books tells what the id was.
- * - account_row.row: ACCOUNT_ROW_WORDS. The handle's word holds the CRC-32 of the row with its
- *   handle, which is rowid - 1. Newer balances may be in account_block.
- * - pending_row: columns, because an index needs them. The CRC-32 is that of the packed row.
- * - opened, decision, channel, seal, event: the whole row, followed by its CRC-32. The events of
- *   notes need no row (read/events.ts).
- * - requested_row.amount: the last words of the row, followed by the CRC-32 of the whole row.
+ * Schema of the main tables. Ids are stored big-endian, so that blobs sort numerically. Rows are
+ * packed as in ledger/layout.ts:
+ * - transfer_row.row: a block of rows of any kind (stored-row.ts). LSM indexes (run-tables.ts) find
+ *   them by id and by user data, and store the history of balances.
+ * - transfer_id: the failed ids (tombstones). `burnt` is 2^32 + the CRC-32 of (id, timestamp),
+ *   because no other data could confirm the id.
+ * - account_row.row: ACCOUNT_ROW_WORDS. The account's handle is rowid - 1, so the handle's word
+ *   stores the row's CRC-32, computed with the handle in it. account_block may have newer balances.
+ * - pending_row: separate columns, because an index needs them. The CRC-32 covers the packed row.
+ * - opened, decision: delta-encoded blocks of rows (delta-block.ts).
+ * - channel, seal, event: the whole row, then its CRC-32. The events of notes need no row
+ *   (read/events.ts).
+ * - requested_row.amount: the last words of the row, then the CRC-32 of the whole row.
  *
- * All tables are STRICT, so that SQLite's own check names a value whose type was damaged. SQL
- * counts an empty blob as 0, so the row's CRC-32 would not show it.
+ * All tables are STRICT, so that SQLite's integrity check reports a value whose type is corrupt.
+ * SQL treats an empty blob as 0, so the row's CRC-32 would miss that.
  */
 const TABLES = `
   CREATE TABLE meta (
@@ -115,7 +119,10 @@ const TABLES = `
   ) STRICT;
 `;
 
-/** `place` numbers the entries of all blocks (account-block.ts), and a block has that of its first. */
+/**
+ * Schema of the append-only log of account balances. Entries are numbered across all blocks, and
+ * `place` is the number of a block's first entry (account-block.ts).
+ */
 const ACCOUNT_BLOCKS = `
   CREATE TABLE account_block (
     place INTEGER PRIMARY KEY,
@@ -123,7 +130,10 @@ const ACCOUNT_BLOCKS = `
   ) STRICT;
 `;
 
-/** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
+/**
+ * The single row of the table `meta`: the file's identity, its position in the Raft log, and counts
+ * and checksums of the other tables.
+ */
 export interface Meta extends RowSums {
   unit: number;
   clusterId: string;
@@ -134,20 +144,23 @@ export interface Meta extends RowSums {
   digest: string;
   ruleVersion: number;
   transferCount: number;
-  /** These counts show a row that a snapshot has lost. */
+  /**
+   * Number of requested amounts ever stored. Like the other counts, it reveals a row that a
+   * snapshot has lost.
+   */
   requestedCount: number;
   burntCount: number;
   decisionCount: number;
-  /** The count is also the sequence of the newest event. */
+  /** Number of audit event rows ever stored, which is also the sequence number of the newest. */
   eventCount: number;
   keyGeneration: number;
-  /** The epoch of the newest seal, or 0 if there is none. */
+  /** Epoch of the newest seal (balance snapshot), or 0 if there is none. */
   epoch: number;
   membership: Uint8Array | null;
   slots: Uint8Array | null;
 }
 
-/** Makes the tables of empty books, all or none of them. */
+/** Creates all tables, views and checksum trees of an empty unit, in one transaction. */
 export function createSchema(database: Database, unit: number, clusterId: string): void {
   const create = database.transaction(() => {
     database.exec(TABLES);
@@ -179,7 +192,7 @@ export function createSchema(database: Database, unit: number, clusterId: string
   create.immediate();
 }
 
-/** Throws unless the file holds the books of this unit in this cluster. */
+/** Throws `books_foreign` unless `meta` names this unit and this cluster. */
 export function assertIdentity(meta: Meta, file: string, unit: number, clusterId: string): void {
   if (meta.clusterId !== clusterId) {
     throw foreign(`${file} belongs to cluster ${meta.clusterId}, not to cluster ${clusterId}`);
@@ -189,6 +202,10 @@ export function assertIdentity(meta: Meta, file: string, unit: number, clusterId
   }
 }
 
+/**
+ * Whether the file has been initialized; false if it is empty. Throws if it is corrupt, or some
+ * other database.
+ */
 export function hasSchema(database: Database): boolean {
   const tables = database.prepare('SELECT name FROM sqlite_schema').pluck().all();
   if (tables.includes('meta')) return true;
@@ -196,7 +213,7 @@ export function hasSchema(database: Database): boolean {
   const { size } = statSync(database.name);
   if (tables.length === 0 && size <= Number(database.pragma('page_size', { simple: true })))
     return false;
-  // A first page that is not the file's own gives another size.
+  // A first page from another file would report a different file size.
   if (tables.length === 0 || tables.includes('transfer_row') || size > usedBytes + freeBytes)
     throw corruptBooks(`${database.name}: table meta is missing`);
   throw foreign(`${database.name} is a database, but not the books of a unit`);
@@ -207,25 +224,31 @@ const META_COLUMNS = `unit, cluster_id AS clusterId, format_version AS formatVer
   rule_version AS ruleVersion, transfer_count AS transferCount, requested_count AS requestedCount, burnt_count AS burntCount,
   decision_count AS decisionCount, event_count AS eventCount, key_generation AS keyGeneration, epoch, row_sum AS rowSum, burnt_sum AS burntSum, membership, slots, crc`;
 
-/** Throws `books_foreign` unless the books have one of `formats`. */
+/**
+ * Reads and verifies the row of the table `meta`. Throws `books_foreign` unless the file's format
+ * is among `formats`.
+ */
 export function readMeta(database: Database, formats: readonly number[] = [FORMAT_VERSION]): Meta {
   const meta = readUnlisted(database, formats);
   if (meta.formatVersion !== FORMAT_VERSION) return meta;
-  // The row must be that of the state which the trees have checked.
+  // Reread the row in the transaction in which the Merkle trees verify it.
   const { inTransaction } = database;
   return tablesOf(database).atomically(() =>
     inTransaction ? meta : readUnlisted(database, formats),
   );
 }
 
-/** Checks the row by itself, as books without checksum trees need it. */
+/**
+ * Reads the row of `meta`, verified only by its own CRC-32. That also works for older formats,
+ * which have no Merkle trees.
+ */
 function readUnlisted(database: Database, formats: readonly number[]): Meta {
   const row = readMetaRow(database, formats);
   if (row === undefined) throw corruptBooks(`${database.name}: table meta is empty`);
   if (!hasItsTypes(row))
     throw corruptBooks(`${database.name}: table meta has a value of a wrong type`);
   const meta = metaOf(row);
-  // A format that has these columns must have this checksum too, or it would pass for damage.
+  // Every format with these columns must keep this checksum, or it would be reported as corrupt.
   if (Number(row.crc) !== metaCrc(meta)) {
     throw corruptBooks(`${database.name}: the row of table meta fails its CRC-32`);
   }
@@ -233,13 +256,17 @@ function readUnlisted(database: Database, formats: readonly number[]): Meta {
   return meta;
 }
 
-/** Gives undefined if the table is empty. */
+/**
+ * Reads the raw row of `meta`, or undefined if the table is empty. Throws `books_foreign` if an
+ * unknown format has other columns.
+ */
 function readMetaRow(database: Database, formats: readonly number[]): MetaRow | undefined {
   try {
     const row = prepared(database, `SELECT ${META_COLUMNS} FROM meta`).safeIntegers().get();
     return row as MetaRow | undefined;
   } catch (error) {
-    // SQLite still reads the first columns of a row that it calls corrupt, but as wrong values.
+    // Only a schema error may continue: from a corrupt row SQLite would still read the first
+    // columns, with wrong values.
     if ((error as { code?: unknown }).code !== 'SQLITE_ERROR') throw error;
     // Another format may have other columns, but every format has this one.
     const format = database.prepare('SELECT format_version FROM meta').pluck().get();
@@ -251,8 +278,8 @@ function readMetaRow(database: Database, formats: readonly number[]): MetaRow | 
 type MetaRow = Record<keyof Meta | 'crc', bigint | string | Uint8Array | null>;
 
 /**
- * SQLite checks the types of a STRICT table when it is written, and not when it is read. No later
- * format may give one of these columns another type.
+ * Whether each column of the `meta` row has its declared type. SQLite checks STRICT tables on
+ * writes, but not on reads. No later format may change these types.
  */
 function hasItsTypes({ clusterId, digest, membership, slots, ...integers }: MetaRow): boolean {
   return (
@@ -301,7 +328,7 @@ export function writeMeta(database: Database, meta: Meta): void {
   tables.atomically(() => tables.get('meta').list(1, putMetaRow(database, meta)));
 }
 
-/** Gives the row's CRC-32. */
+/** Writes the row of `meta` without updating its Merkle tree, and returns the row's CRC-32. */
 function putMetaRow(database: Database, meta: Meta): number {
   const crc = metaCrc(meta);
   const sql = `INSERT OR REPLACE INTO meta VALUES (1, :unit, :clusterId, :formatVersion, :index,
@@ -314,7 +341,7 @@ function putMetaRow(database: Database, meta: Meta): number {
 
 function metaCrc(meta: Meta): number {
   const { slots, membership, ...rest } = meta;
-  // Two objects with the same fields may list them in different orders, so the checksum sorts them.
+  // Sort the fields, so that the checksum doesn't depend on the order of the object's properties.
   const text = Object.entries(rest)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, value]) => `${name} ${value}`)

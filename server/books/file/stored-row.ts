@@ -7,18 +7,22 @@ import {
 import { crc32OfWords } from './crc32.ts';
 import { COUNT_BYTE, RowBlock } from './row-block.ts';
 
-// A value of the table transfer_row is a block of rows (row-block.ts), or one whole row that ends
-// with its CRC-32 and is shorter than any block. Only blocks are written, but converted books keep
-// their single rows.
-// The key is the timestamp of the value's last row, so the first key at or after a time leads to it.
+// A value in the table transfer_row is either a block of rows (row-block.ts), or a single row that
+// ends with its CRC-32 and is shorter than any block. Only blocks are written, but files converted
+// from older formats keep their single rows.
+// The key is the timestamp of the value's last row, so the first key at or after a timestamp finds
+// that row.
 
 export const WHOLE_ROW_BYTES = TRANSFER_ROW_STORED_WORDS * WORD_BYTES;
 
-/** This SQL tells how many rows the value `row` has. */
+/** SQL expression for the number of transfer rows in a value of the column transfer_row.row. */
 export const ROW_COUNT = `CASE WHEN length(row) > ${WHOLE_ROW_BYTES}
     THEN unicode(substr(row, ${COUNT_BYTE + 1}, 1)) ELSE 1 END`;
 
-/** Gives null if the value is damaged. Its rows have 0 in place of their CRC-32. */
+/**
+ * Decodes a value of the table transfer_row, either a block or a single row. Returns null if it is
+ * corrupt. The decoded rows have 0 in their CRC-32 word.
+ */
 export function unpackStored(key: bigint, stored: Uint8Array): RowBlock | null {
   if (stored.length <= WHOLE_ROW_BYTES) return unpackRow(key, stored);
   const block = RowBlock.unpack(stored);

@@ -161,7 +161,7 @@ test('the view of transfers leaves out what only moves pending amounts', () => {
   ]);
 });
 
-test('the view of pending transfers tells what became of each', () => {
+test('the view of pending transfers shows the state of each', () => {
   const timestamp = 1_800_000_000_000_000_004n;
   const pending = { state: 'pending', timestamp: timestamp + 2n, deadline: null };
   expect(read('SELECT * FROM pending ORDER BY timestamp')).toEqual([

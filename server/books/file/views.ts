@@ -10,9 +10,9 @@ import { WITH_BLOCKS } from './account-view.ts';
 import { ALL_ROWS, PENDING_ROWS, WITH_BYTES } from './whole-rows.ts';
 
 /**
- * The views show plain columns over the packed little-endian rows. They use SQL alone, so that a
- * sqlite3 shell reads the books without our code.
- * `verify-books` compares their text, so it must not change within a format.
+ * Returns the CREATE VIEW statements that show the packed binary rows as ordinary columns. They use
+ * plain SQL, so that a sqlite3 shell can read the file without our code.
+ * `verify-books` compares their text, so it must not change within a format version.
  */
 export function views(): string[] {
   return [
@@ -24,7 +24,10 @@ export function views(): string[] {
   ];
 }
 
-/** Gives the SQL for bytes of a row, from this byte of this word on. SQL counts from 1. */
+/**
+ * Returns SQL for `count` bytes of the blob `row`, starting at byte `byte` of word `word` (both
+ * counted from 0).
+ */
 function cut(word: number, byte: number, count = 1): string {
   return `substr(row, ${word * WORD_BYTES + byte + 1}, ${count})`;
 }
@@ -50,7 +53,7 @@ function accountView(rows: string): string {
 
 const kindBytes = (leg: number): string => `x'0${leg}'`;
 
-/** Gives the word for a pending state, and NULL where there is none. */
+/** SQL for the name of a pending transfer's state, or NULL if the transfer has none. */
 const STATE = `CASE pending_row.state ${Object.entries(PendingState)
   .filter(([, state]) => state !== PendingState.none)
   .map(([name, state]) => `WHEN ${state} THEN '${name}'`)
@@ -63,7 +66,10 @@ const transferColumns = (): string[] => [
   `${amount(TransferWord.amount)} AS amount`,
 ];
 
-/** The view leaves out rows that only move pending amounts, so it has transfers alone. */
+/**
+ * Returns the CREATE VIEW statement for `transfer`. It leaves out reservations, releases and
+ * expiries, which only move pending amounts.
+ */
 function transferView(table: string): string {
   const columns = [
     ...transferColumns(),
@@ -91,7 +97,10 @@ function transferView(table: string): string {
   );
 }
 
-/** The view shows pending transfers, and what became of each. */
+/**
+ * Returns the CREATE VIEW statement for `pending`: all pending transfers, each with its current
+ * state.
+ */
 function pendingView(table: string): string {
   const columns = [
     ...transferColumns(),
@@ -103,7 +112,10 @@ function pendingView(table: string): string {
   return view('pending', columns, table);
 }
 
-/** The view shows expiries of pending transfers. `id` is that of the pending transfer. */
+/**
+ * Returns the CREATE VIEW statement for `expiry`: the expiries of pending transfers. `id` is the
+ * pending transfer's id.
+ */
 function expiryView(table: string): string {
   const columns = [
     `${table}.timestamp AS timestamp`,
@@ -136,7 +148,10 @@ export function integer(word: number, byteCount: number, firstByte = 0): string 
   return `(${terms.join(' + ')})`;
 }
 
-/** Gives an integer below 2^63, which SQLite can hold, and '0x...' text for larger numbers. */
+/**
+ * Returns SQL that decodes the u64 at `word` of `row`: as an integer below 2^63, SQLite's limit,
+ * and as '0x...' text from there on.
+ */
 function u64(word: number): string {
   const hex = Array.from({ length: 8 }, (_, byte) => `hex(${cut(word, 7 - byte)})`);
   return `CASE WHEN ${cut(word, 7)} < x'80' THEN ${integer(word, 8)}

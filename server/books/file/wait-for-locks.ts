@@ -9,9 +9,9 @@ const POLL_MS = 100;
 const POLLS_A_WORD = 100;
 
 /**
- * Waits until no other program's lock keeps a server from opening these books. Gives the files
- * whose WAL is in the file now, which can be opened without a lock. Any other fault in the other
- * files shows when they are opened.
+ * At startup, waits until no other program's lock keeps the server from opening these SQLite files.
+ * Returns the files whose WAL it has recovered, which can then be opened without taking a lock.
+ * Other errors are ignored here, and surface when the file is opened.
  */
 export async function waitForLocks(
   files: readonly string[],
@@ -41,11 +41,11 @@ export function lockedText(file: string): string {
   return `another program has locked ${file}: this server starts once that ends its transaction`;
 }
 
-/** Takes the WAL in, and throws unless the file can be read. */
+/** Recovers the WAL that a previous process left, and throws unless the file can be read. */
 export function prepareToOpen(file: string): void {
   takeInWal(file);
-  // A connection that can only read would leave files of SQLite behind, and a server that is refused
-  // must change nothing.
+  // Open for writing: a read-only connection would leave WAL files behind, and a server that fails
+  // to start must change nothing.
   const database = new Sqlite(file, { timeout: 0 });
   try {
     database.prepare('SELECT count(*) FROM sqlite_schema').get();

@@ -75,7 +75,7 @@ test('a sync that fails is not swallowed', () => {
   expect(() => Array.from({ length: 10 }, commit)).toThrow('EIO');
 });
 
-test('a WAL that is gone counts as damage, which a repair mends, and not as a failed disk', () => {
+test('a missing WAL counts as repairable corruption, and not as a failed disk', () => {
   const { file, upkeep } = newWriter();
   rmSync(`${file}-wal`);
   expect(() => upkeep.empty()).toThrow(BooksDamage);

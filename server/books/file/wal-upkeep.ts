@@ -5,26 +5,38 @@ import { syncPath } from '../../system/files/sync-path.ts';
 import { BooksDamage } from './checksums/damage.ts';
 import { PAGE_BYTES } from './connection.ts';
 
-/** A longer WAL would save few writes, and make reads and restarts slower. */
+/**
+ * Upper bound of the WAL size that triggers a checkpoint. A longer WAL would save few writes, and
+ * slow down reads and restarts.
+ */
 export const CHECKPOINT_BYTES_MAX = 12 << 20;
 export const CHECKPOINT_BYTES_MIN = CHECKPOINT_BYTES_MAX / 4;
 /**
- * The kernel would write out the WALs of all units at once, when their pages are old or anybody
- * syncs the file system, and the log's syncs would wait behind tens of megabytes.
+ * Amount of unsynced WAL that triggers an fsync. Otherwise the kernel would write out the WALs of
+ * all units at once, and the Raft log's syncs would wait behind tens of megabytes.
  */
 export const UNSYNCED_BYTES_MAX = 512 << 10;
 
-/** The server's own reads end within this time. The commits of all units wait meanwhile. */
+/**
+ * How long truncating the WAL waits for readers. It is enough for the server's own reads, and short
+ * because the commits of all units wait meanwhile.
+ */
 const READERS_WAIT_MS = 20;
 
-/** `log` counts the pages in the WAL, and `checkpointed` those that are in the file already. */
+/**
+ * Result of `PRAGMA wal_checkpoint`. `log` is the number of pages in the WAL, and `checkpointed`
+ * the number already copied to the database file.
+ */
 interface WalState {
   readonly busy: number;
   readonly log: number;
   readonly checkpointed: number;
 }
 
-/** Brings the commits of one writer to the disk in small portions, and from there into the file. */
+/**
+ * Syncs and checkpoints one writer's SQLite WAL in small portions, in place of SQLite's automatic
+ * checkpoints.
+ */
 export class WalUpkeep {
   readonly #database: Database;
   readonly #wal: string;
@@ -37,8 +49,8 @@ export class WalUpkeep {
   }
 
   /**
-   * Call this between two commits. Throws if the file can't be written or synced, and the process
-   * must then stop.
+   * Checkpoints or syncs the WAL if it has grown enough. Call it between commits. Throws if a write
+   * or sync fails, and the process must then stop.
    */
   run(): void {
     let state = this.#checkpoint('NOOP');
@@ -46,7 +58,8 @@ export class WalUpkeep {
       state = this.#checkpoint('PASSIVE');
       this.#checkpointBytes = drawCheckpointBytes();
     }
-    // A reader may have held the checkpoint back. After a whole one the WAL begins anew.
+    // A reader may have blocked part of the checkpoint. After a complete one, the WAL restarts from
+    // its beginning.
     const { log, checkpointed } = state;
     if (checkpointed === log || log < this.#syncedPages) this.#syncedPages = 0;
     if ((log - Math.max(checkpointed, this.#syncedPages)) * PAGE_BYTES < UNSYNCED_BYTES_MAX) return;
@@ -54,7 +67,10 @@ export class WalUpkeep {
     this.#syncedPages = log;
   }
 
-  /** Throws as `run` does, and gives false if a reader still needs the WAL. */
+  /**
+   * Checkpoints the WAL and truncates it to 0 bytes. Returns false if a reader still needs it.
+   * Throws if a write or sync fails.
+   */
   empty(): boolean {
     this.#database.pragma(`busy_timeout = ${READERS_WAIT_MS}`);
     const { busy } = this.#checkpoint('TRUNCATE');
@@ -65,7 +81,10 @@ export class WalUpkeep {
     return true;
   }
 
-  /** SQLite deletes the WAL when any connection opens a file that is cut off to nothing. */
+  /**
+   * Syncs the WAL. A missing WAL means corruption: SQLite deletes it when any connection opens a
+   * database file that was truncated to 0 bytes.
+   */
   #sync(): void {
     if (!existsSync(this.#wal))
       throw new BooksDamage(this.#database.name, 'file', 'its WAL is gone');
@@ -80,8 +99,8 @@ export class WalUpkeep {
 }
 
 /**
- * The log's syncs wait behind a checkpoint. Replicas get the same rows, so with one length for all
- * every server would be slow at once.
+ * Returns a random WAL size for the next checkpoint. A checkpoint delays the Raft log's syncs, and
+ * replicas write the same rows, so with a fixed size all servers would stall at once.
  */
 function drawCheckpointBytes(): number {
   return randomInt(CHECKPOINT_BYTES_MIN, CHECKPOINT_BYTES_MAX);

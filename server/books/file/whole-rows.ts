@@ -2,29 +2,38 @@ import { TRANSFER_ROW_WORDS, TransferRowWord, WORD_BYTES } from '../../../ledger
 import { BLOCK_ROWS_MAX, HEADER_WORDS, WIDTH_BYTE } from './row-block.ts';
 import { ROW_COUNT, WHOLE_ROW_BYTES } from './stored-row.ts';
 
-// These queries give the views each transfer's row whole, in whichever form it is stored. They work
-// in two steps. The first gives for each row its `words`, and the `places` that they have there. The
-// second puts the words in order. Like the views, the text must never change.
+// SQL with which the views unpack each transfer row, whether it is stored in a block or alone. Step
+// 1 yields each row's `words` and their positions (`places`). Step 2 puts the words in order. The
+// text is part of the stored schema, and must never change.
 
-/** SQLite would otherwise repeat a subquery's columns wherever they are named, hundreds of times. */
+/**
+ * Suffix that keeps SQLite from flattening a subquery. It would otherwise repeat the subquery's
+ * expressions at each use, hundreds of times.
+ */
 export const ONCE = 'LIMIT -1 OFFSET 0';
 
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte)).toString('hex');
 /**
- * `bytes.b` holds all byte values in order, so `instr(b, x) - 1` is the number that the byte x
- * stands for.
+ * A common table expression whose `bytes.b` holds all 256 byte values in order, so that `instr(b,
+ * x) - 1` is the numeric value of the byte x.
  */
 export const WITH_BYTES = `WITH bytes(b) AS (SELECT x'${ALL_BYTES}')`;
 
 const HEADER_BYTES = HEADER_WORDS * WORD_BYTES;
-/** No books have rows without these bytes, but the views provide for them. */
+/**
+ * Layout of a 96-byte short form of a transfer row, which omits zeros at byte 56. No file has such
+ * rows, but the views' fixed SQL handles them.
+ */
 const [GAP_BYTE, SHORT_ROW_BYTES] = [56, 96];
 const IS_BLOCK = `length(row) > ${WHOLE_ROW_BYTES}`;
-/** A block of one row has the width 0, for which `unicode` gives NULL. */
+/**
+ * SQL for the number of bytes that vary per row in a block of transfers. `ifnull` is needed because
+ * `unicode` returns NULL for the width 0 of a one-row block.
+ */
 const WIDTH_BYTES = `(ifnull(unicode(substr(row, ${WIDTH_BYTE + 1}, 1)), 0) * ${WORD_BYTES})`;
 const SHARED_BYTES = `(${TRANSFER_ROW_WORDS * WORD_BYTES} - ${WIDTH_BYTES})`;
 
-/** Gives the SQL for a table with the column `i`. */
+/** Returns a subquery whose column `i` counts from 0 to `count` - 1. */
 export function numbersBelow(count: number): string {
   return `(WITH RECURSIVE n(i) AS
       (VALUES (0) UNION ALL SELECT i + 1 FROM n WHERE i < ${count - 1}) SELECT i FROM n)`;
@@ -32,7 +41,10 @@ export function numbersBelow(count: number): string {
 
 const NUMBERS = numbersBelow(BLOCK_ROWS_MAX);
 
-/** A row that is stored by itself has its words in order, and no places. */
+/**
+ * Select list for row `i` of a stored block of transfers: its `words`, and their positions in
+ * `places`. `places` is NULL for a row stored alone, whose words are in order.
+ */
 const WORDS_AND_PLACES = `transfer_row.timestamp AS key,
       CASE WHEN ${IS_BLOCK} THEN substr(row, 1, ${TRANSFER_ROW_WORDS}) END AS places,
       CAST(CASE WHEN ${IS_BLOCK} THEN substr(row, ${HEADER_BYTES + 1}, ${SHARED_BYTES})
@@ -41,7 +53,7 @@ const WORDS_AND_PLACES = `transfer_row.timestamp AS key,
           || zeroblob(${WHOLE_ROW_BYTES - SHORT_ROW_BYTES}) || substr(row, ${GAP_BYTE + 1})
         ELSE row END AS BLOB) AS words`;
 
-/** Gives the SQL for bytes of one word of a block's row. */
+/** Returns SQL for `count` bytes, from byte `byte`, of word `word` of a transfer row in a block. */
 function cut(word: number, byte: number, count: number): string {
   const end = `unicode(substr(places, ${word + 1}, 1)) * ${WORD_BYTES}`;
   return `substr(words, ${end} - ${WORD_BYTES - 1 - byte}, ${count})`;
@@ -59,14 +71,17 @@ const TIMESTAMP = `CASE WHEN places IS NULL THEN key ELSE ${timestampOfBlock()} 
 const WORDS = Array.from({ length: TransferRowWord.crc }, (_, word) => cut(word, 0, WORD_BYTES));
 const ROW = `CASE WHEN places IS NULL THEN words ELSE CAST(${WORDS.join(' || ')} AS BLOB) END`;
 
-/** This query gives `timestamp` and `row`, as a table of whole rows does. */
+/** Query that unpacks the table transfer_row into one `timestamp` and `row` per transfer row. */
 export const ALL_ROWS = `${WITH_BYTES}
     SELECT ${TIMESTAMP} AS timestamp, ${ROW} AS row
     FROM (SELECT ${WORDS_AND_PLACES}
       FROM transfer_row CROSS JOIN ${NUMBERS} WHERE i < ${ROW_COUNT} ${ONCE})
     CROSS JOIN bytes ${ONCE}`;
 
-/** This query gives the columns of pending_row and `row`, and reads no other blocks than theirs. */
+/**
+ * Query that returns each pending transfer's state columns with its unpacked transfer `row`. It
+ * reads only the blocks that contain pending transfers.
+ */
 export const PENDING_ROWS = `SELECT timestamp, state, deadline, resolved, ${ROW} AS row
     FROM (SELECT pending_row.*, ${WORDS_AND_PLACES}
       FROM pending_row CROSS JOIN transfer_row ON transfer_row.timestamp =

@@ -2,7 +2,10 @@ import { FailedIdRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { copyWords, wordsOf } from '../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 
-/** Puts each row's CRC-32 behind it, as the small tables store rows. */
+/**
+ * Returns a copy of the rows in which each is followed by its CRC-32, the stored form in the small
+ * tables.
+ */
 export function appendCrc(rows: Uint32Array, rowWords: number): Uint32Array {
   const count = rows.length / rowWords;
   const withCrc = new Uint32Array(count * (rowWords + 1));
@@ -15,7 +18,7 @@ export function appendCrc(rows: Uint32Array, rowWords: number): Uint32Array {
   return withCrc;
 }
 
-/** Gives the words of such a row, or null if its CRC-32 doesn't match. */
+/** Returns a stored row without its trailing CRC-32, or null if its length or CRC-32 is wrong. */
 export function stripCrc(blob: Uint8Array, rowWords: number): Uint32Array | null {
   if (blob.byteLength !== (rowWords + 1) * WORD_BYTES) return null;
   const words = wordsOf(blob);
@@ -23,10 +26,13 @@ export function stripCrc(blob: Uint8Array, rowWords: number): Uint32Array | null
   return words.subarray(0, rowWords);
 }
 
-/** The checksum covers the id and the timestamp of a burnt row. */
+/** Number of words of a failed id's row that its CRC-32 covers: the id and the timestamp. */
 const FAILED_ID_CRC_WORDS = FailedIdRowWord.timestamp + 2;
 
-/** Gives the value of transfer_id.burnt for the burnt row at `at`. */
+/**
+ * Returns the checksum that the column transfer_id.burnt stores for the failed id (tombstone) at
+ * `at`: 2^32 + its CRC-32.
+ */
 export function failedIdCrc(rows: Uint32Array, at: number): number {
   return 2 ** 32 + crc32OfWords(rows, at, FAILED_ID_CRC_WORDS);
 }

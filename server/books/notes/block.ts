@@ -1,10 +1,11 @@
 /**
- * A value of note_row is a block: notes that ascend by sequence, the row timestamp that their events
- * share, and a CRC-32. The high half of the first note's `form` has the block's length in words.
- * Notes are packed as in ledger/note.ts, but an erased one has zeros for nonce and content.
+ * Format of a value in note_row: a block of transfer notes ascending by event sequence, then the
+ * row timestamp that their audit events share, then a CRC-32. The high 16 bits of the first note's
+ * `form` are the block's length in words. Notes are packed as in ledger/note.ts, except that an
+ * erased one keeps its size, with zeros for nonce and content.
  *
  * Earlier releases stored each note alone, without length and row timestamp. Such a value stays as
- * it is, and its event has a row of its own.
+ * it is, and its event has a row in the table `event`.
  */
 
 import { crc32 } from 'node:zlib';
@@ -26,12 +27,15 @@ import { TRAILER_WORDS } from '../file/note-tables.ts';
 const LENGTH_SHIFT = 16;
 
 /**
- * The timestamps of a block's notes differ only in these bits, so one entry of the index note_time
- * leads to them all. The transfers of a batch have consecutive timestamps.
+ * Mask of the low bits in which the timestamps of one block's notes may differ, so that one entry
+ * of the index note_time finds them all. The transfers of a batch have consecutive timestamps.
  */
 const WINDOW_BITS = 31;
 
-/** Gives the key in note_time of the blocks that may have notes with this timestamp. */
+/**
+ * Returns the key, in the index note_time, of the blocks that may contain a note with this
+ * timestamp.
+ */
 export function windowOf(timestamp: bigint): bigint {
   return timestamp | BigInt(WINDOW_BITS);
 }
@@ -44,31 +48,47 @@ export function shareWindow(notes: Uint32Array, a: number, b: number): boolean {
   );
 }
 
-/** Gives the words that the note at `at` takes in a block. */
+/**
+ * Returns the stored length in words of the note at `at`. An erased note keeps its original length.
+ */
 export function storedWords(notes: Uint32Array, at: number): number {
   return noteWords(notes[at + NoteWord.contentBytes]!);
 }
 
-/** Gives the length of the value that begins at `at`. */
+/**
+ * Returns the length in words of the note_row value (a block of notes, or a legacy single note)
+ * that starts at `at`.
+ */
 export function valueWords(values: Uint32Array, at: number): number {
   return values[at + NoteWord.form]! >>> LENGTH_SHIFT || storedWords(values, at) + 1;
 }
 
+/** A decoded value of the table note_row: transfer notes that are stored together. */
 export class NoteBlock {
-  /** This is the value, but without its length and a valid CRC-32. */
+  /**
+   * The block as it is stored, except that its length field is cleared and its CRC-32 is not kept
+   * up to date.
+   */
   readonly words: Uint32Array;
-  /** The notes begin at these words. */
+  /** Offset of each note in `words`. */
   readonly places: number[] = [];
-  /** False for a value of an earlier release. */
+  /**
+   * Whether the notes' audit events are derived from this block. False for a single note stored by
+   * an earlier release, whose event is in the table `event`.
+   */
   readonly hasEvents: boolean;
 
-  /** Makes a block of the notes at these places, which may be packed or in another block. */
+  /**
+   * Builds a block from the notes that start at `offsets` in `notes`, which is either packed notes
+   * or another block's words.
+   */
   static of(notes: Uint32Array, places: readonly number[], rowTimestamp: Uint32Array): NoteBlock {
     const length = places.reduce((sum, at) => sum + storedWords(notes, at), 0);
     const words = new Uint32Array(length + TRAILER_WORDS);
     for (let i = 0, first = 0, to = 0; i < places.length; i += 1) {
       const at = places[i]!;
-      // Neighbours are copied together, up to one that is packed without its content.
+      // Copy adjacent notes in one step. An erased note ends the run, because its packed form has
+      // no content.
       const end = at + storedWords(notes, at);
       if (end === places[i + 1] && !isErased(notes, at)) continue;
       words.set(notes.subarray(places[first], noteEnd(notes, at)), to);
@@ -79,7 +99,9 @@ export class NoteBlock {
     return new NoteBlock(words, true);
   }
 
-  /** Takes over the memory of the value. Gives null if it fails its CRC-32. */
+  /**
+   * Decodes a stored block, modifying `value` and keeping it. Returns null if its CRC-32 is wrong.
+   */
   static decode(value: Uint32Array): NoteBlock | null {
     if (crc32(value.subarray(0, -1)) !== value.at(-1)) return null;
     const hasEvents = value[NoteWord.form]! >>> LENGTH_SHIFT !== 0;
@@ -101,18 +123,21 @@ export class NoteBlock {
     return value;
   }
 
-  /** The key in note_row is the sequence of the last note. */
+  /** The block's key in note_row: the event sequence number of its last note. */
   get sequence(): number {
     return sequenceOfNote(this.words, this.places.at(-1)!);
   }
 
-  /** The key in note_time. */
+  /**
+   * The block's key in the index note_time: the last timestamp of its notes' time window, or a
+   * legacy single note's own timestamp.
+   */
   get timestamp(): bigint {
     const first = u64At(this.words, NoteWord.timestamp);
     return this.hasEvents ? windowOf(first) : first;
   }
 
-  /** Gives the places of the notes whose sequences are in this range. */
+  /** Returns the offsets of the notes whose sequence numbers are in (`after`, `through`]. */
   between(after: number, through: number): number[] {
     return this.places.filter((at) => {
       const sequence = sequenceOfNote(this.words, at);
@@ -120,7 +145,10 @@ export class NoteBlock {
     });
   }
 
-  /** Gives views of the notes at these places, packed. Neighbours share a view. */
+  /**
+   * Returns views of the notes at `offsets` in packed form, where an erased note has no content.
+   * Adjacent notes share one view.
+   */
   packed(places: readonly number[]): Uint32Array[] {
     const views: Uint32Array[] = [];
     for (let i = 0, first = 0; i < places.length; i += 1) {
@@ -132,18 +160,23 @@ export class NoteBlock {
     return views;
   }
 
-  /** Gives a block of only the notes at these places. This one must have events. */
+  /** Returns a new block with only the notes at `offsets`. Requires `hasEvents`. */
   only(places: readonly number[]): NoteBlock {
     return NoteBlock.of(this.words, places, this.words.subarray(-TRAILER_WORDS, -1));
   }
 
-  /** The block keeps its size. */
+  /**
+   * Marks the note at `at` as erased, and zeroes its nonce and content. The block keeps its size.
+   */
   erase(at: number): void {
     this.words[at + NoteWord.form] = NoteForm.erased;
     this.words.fill(0, at + NoteWord.nonce, at + storedWords(this.words, at));
   }
 
-  /** Writes the EVENT row of the note at `at` over a row of zeros, or over that of another note. */
+  /**
+   * Derives the audit EVENT row of the note at `at`, and writes it to `rows[to]`. The target must
+   * be zeros, or another note's event.
+   */
   copyEvent(at: number, rows: Uint32Array, to: number): void {
     const { words } = this;
     copyWords(words, at + NoteWord.sequence, rows, to + EventRowWord.sequence, 2);

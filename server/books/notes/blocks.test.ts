@@ -49,7 +49,7 @@ function storeSingly(books: MadeBooks, notes: Uint32Array[], events: Uint32Array
   books.reopen();
 }
 
-test('events and notes come back as they were given, from single rows, blocks and a copy', async () => {
+test('events and notes read back as written, from single rows, blocks and a snapshot', async () => {
   const noise = new Noise(3);
   const books = new MadeBooks(0);
   const notes: Uint32Array[] = [];
@@ -147,7 +147,7 @@ test.each([10, 50, 95])(
   },
 );
 
-test('a fold is refused if its notes could not stand for their events', () => {
+test("a write batch is refused if its events can't be derived from its notes", () => {
   const books = new MadeBooks(0);
   const fold = books.maker.next({ notes: batch(1, 2, () => 5) });
   const commit = (changes: Partial<typeof fold>) => () =>

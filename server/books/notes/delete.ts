@@ -9,12 +9,18 @@ import { PART_PIECES, PART_SEQUENCES, partOf, removeEntries } from './references
 import { blocksBetween, lastSequence, readNotes } from './rows.ts';
 import { insertBlock } from './writer.ts';
 
-/** SQLite moves rows between three pages, which hold less than this. */
+/**
+ * Bytes of rows on each side of a deletion that SQLite might move. It rebalances among 3 pages,
+ * which hold less than this.
+ */
 const NEIGHBOUR_BYTES = 4 * PAGE_BYTES;
 
 type Row = [key: bigint, ...columns: bigint[], value: Buffer];
 
-/** Deletes those of these stored notes that don't stay, and takes them out of the index. */
+/**
+ * Deletes those of the given stored notes for which `stays` is false, and removes them from the
+ * index of references.
+ */
 export function deleteNotes(
   database: Database,
   notes: Uint32Array,
@@ -27,7 +33,7 @@ export function deleteNotes(
   if (gone.length > 0) deleteFromBlocks(database, gone);
   const newest = partOf(lastSequence(database));
   const parts = Map.groupBy(gone, partOf);
-  // The newest part has no index, and it may be an older one now.
+  // The newest part must have no index, and after this deletion an indexed part may be the newest.
   for (const number of new Set([...parts.keys(), newest])) {
     if (!tableOf(database, 'note_part').get(number)) continue;
     const first = number * PART_SEQUENCES;
@@ -41,7 +47,10 @@ export function deleteNotes(
   }
 }
 
-/** A block of which some notes stay is replaced by a smaller one. */
+/**
+ * Deletes the notes with these ascending sequence numbers. A block that keeps some of its notes is
+ * replaced by a smaller one.
+ */
 function deleteFromBlocks(database: Database, sequences: readonly number[]): void {
   const gone = new Set(sequences);
   const keys: number[] = [];
@@ -62,9 +71,10 @@ function deleteFromBlocks(database: Database, sequences: readonly number[]): voi
 }
 
 /**
- * Deleting moves the rows nearby, and SQLite may leave copies of them that no later erasure would
- * reach (file/note-tables.ts). So they are overwritten in place while they move. Inserting moves
- * them too, so `insertBlanks` may put rows of zeros where the deleted ones were.
+ * Deletes the rows with the ascending keys `gone`, leaving no stale bytes. A delete moves
+ * neighbouring rows, and SQLite may leave copies that no later erasure would reach
+ * (file/note-tables.ts). So the neighbours are zeroed first, and restored afterwards. Inserts move
+ * rows too, so `insertBlanks` runs in between, to add zero-filled rows in the gap.
  */
 function deleteWithoutTrace(
   table: Table,

@@ -1,12 +1,12 @@
 /**
- * The index of references is cut into parts by the sequences of the notes. A part is written once,
- * when the first note of a later part comes. The newest part has no index, and is scanned. No
- * block has notes of two parts.
+ * The index of transfer notes by reference. It is divided into parts (partitions) by the notes'
+ * event sequence numbers. A part is written once, when the first note of a later part arrives. The
+ * newest part has no index, and is scanned. No block of notes spans two parts.
  *
- * A part has one word for each of its notes: the high bits of the reference's CRC-32, and in the low
- * bits the note's place in the part. The words ascend, and are stored in pieces of about half a
- * page. A note that is erased or has no reference has NO_ENTRY, which sorts last. So an index is a
- * function of the notes as they are now, and neither an entry nor a gap tells of an erased one.
+ * A part has one word per note: the high bits of the reference's CRC-32, and in the low bits the
+ * note's position in the part. The words are sorted, and stored in chunks of about half a page. A
+ * note that is erased or has no reference gets NO_ENTRY, which sorts last. So the index depends
+ * only on the current notes, and reveals nothing about erased ones.
  */
 
 import type { Database } from 'better-sqlite3';
@@ -22,6 +22,10 @@ import { crc32OfBytes } from '../file/crc32.ts';
 import { appendCrc, stripCrc } from '../file/with-crc.ts';
 import { readNotes } from './rows.ts';
 
+/**
+ * Number of event sequence numbers that one part (partition) of the index of notes by reference
+ * covers.
+ */
 export const PART_SEQUENCES = 1 << 13;
 const PLACE_BITS = PART_SEQUENCES - 1;
 const PIECE_ENTRIES = 1_000;
@@ -38,7 +42,10 @@ export function partOf(sequence: number): number {
   return Math.floor(sequence / PART_SEQUENCES);
 }
 
-/** Computes the index of a part that has notes. */
+/**
+ * Computes, from the stored notes, one part (partition) of the index of notes by reference. The
+ * part must have notes.
+ */
 export function computePart(database: Database, number: number): Part {
   const first = number * PART_SEQUENCES;
   const notes = readNotes(database, first - 1, first + PLACE_BITS, PART_SEQUENCES);
@@ -47,9 +54,12 @@ export function computePart(database: Database, number: number): Part {
   return builder.finish();
 }
 
-/** Takes all notes of a part in order, and gives its index. */
+/**
+ * Builds one part (partition) of the index of notes by reference. Add all of the part's notes in
+ * order, then call `finish`.
+ */
 export class PartBuilder {
-  /** The last note has this sequence. */
+  /** Event sequence number of the note added last, or 0 if there is none. */
   sequence = 0;
   readonly #entries = new Uint32Array(PART_SEQUENCES);
   #count = 0;
@@ -73,7 +83,10 @@ export class PartBuilder {
   }
 }
 
-/** Appends the index of a part that gets no more notes. */
+/**
+ * Stores one part (partition) of the index of notes by reference. Call it once the part can get no
+ * more notes.
+ */
 export function addPart(
   database: Database,
   number: number,
@@ -84,7 +97,10 @@ export function addPart(
   putPieces(database, number, entries);
 }
 
-/** Takes the notes with these sequences out of the index of their part, which must have one. */
+/**
+ * Removes the notes with these sequence numbers from part `number` of the index by reference. The
+ * part must be stored, and keeps its size.
+ */
 export function removeEntries(database: Database, number: number, sequences: number[]): void {
   const places = new Set(sequences.map((sequence) => sequence % PART_SEQUENCES));
   const before = readEntries(database, number);
@@ -95,7 +111,10 @@ export function removeEntries(database: Database, number: number, sequences: num
   putPieces(database, number, entries);
 }
 
-/** Gives the sequences of a part's notes that may have the reference. */
+/**
+ * Returns the sequence numbers of the notes in index part `number` whose reference hash matches
+ * `reference`. There may be false positives.
+ */
 export function candidatesIn(
   database: Database,
   number: number,
@@ -116,7 +135,10 @@ export function candidatesIn(
   return sequences;
 }
 
-/** Reads the pieces `from` to `to` of a part, or all that it has. */
+/**
+ * Reads the entries of one part of the index of notes by reference: its chunks `from` through `to`,
+ * or to the end if `to` is null.
+ */
 export function readEntries(
   database: Database,
   number: number,
@@ -132,7 +154,10 @@ export function readEntries(
   return concat(pieces.map(([, piece]) => checkedWords(database, 'note_reference', piece)));
 }
 
-/** Gives the value of note_part.fences: the first entry of each piece, and their CRC-32. */
+/**
+ * Returns the fence pointers for a part's sorted index entries, as note_part.fences stores them:
+ * the first entry of each chunk, then a CRC-32.
+ */
 export function fencesOf(entries: Uint32Array): Uint32Array {
   const length = Math.ceil(entries.length / PIECE_ENTRIES);
   const fences = Uint32Array.from({ length }, (_, piece) => entries[piece * PIECE_ENTRIES]!);

@@ -8,10 +8,13 @@ import { tableOf } from '../file/checksums/tables.ts';
 import { TRAILER_WORDS } from '../file/note-tables.ts';
 import { NoteBlock, storedWords, valueWords, windowOf } from './block.ts';
 
-/** One statement reads at most this many blocks, which take up to a page each. */
+/** Maximum number of note blocks that one statement reads. Each takes up to a page. */
 const BLOCKS_AT_ONCE = 256;
 
-/** Gives packed notes as `Books.notesBetween` does. */
+/**
+ * Returns the first `limit` packed transfer notes whose event sequence numbers are in (`after`,
+ * `through`]. Erased notes come without content.
+ */
 export function readNotes(
   database: Database,
   after: number,
@@ -29,7 +32,10 @@ export function readNotes(
   return concat(notes);
 }
 
-/** Yields the blocks that may have notes in this range. A caller who stops early has read few in vain. */
+/**
+ * Yields the blocks that may contain notes with sequence numbers in (`after`, `through`]. Reads
+ * double in size, so a caller who stops early wastes few.
+ */
 export function* blocksBetween(
   database: Database,
   after: number,
@@ -37,7 +43,7 @@ export function* blocksBetween(
 ): Generator<NoteBlock> {
   for (let last = after, limit = 1; last < through; limit = Math.min(2 * limit, BLOCKS_AT_ONCE)) {
     let blocks = readBlocks(database, { after: [last], end: [through], limit });
-    // The block that reaches past `through` may have notes before it too.
+    // A block whose key is beyond `through` may still contain notes in the range.
     if (blocks.length === 0) blocks = readBlocks(database, { after: [last], limit: 1 });
     if (blocks.length === 0) return;
     for (const block of blocks) {
@@ -49,8 +55,9 @@ export function* blocksBetween(
 }
 
 /**
- * Gives the joined blocks from this sequence on, and where their notes begin. They are checked by
- * their tree alone, because decoding many small blocks would double the time of a search.
+ * Returns all blocks of notes from sequence number `first` on, concatenated, and the offset of each
+ * note. Only the Merkle tree verifies them, because decoding many small blocks would double the
+ * time of a search.
  */
 export function scanNotes(database: Database, first: number): [Uint32Array, number[]] {
   const values = tableOf(database, 'note_row').joined({ start: [first] }, valueWords);
@@ -62,22 +69,31 @@ export function scanNotes(database: Database, first: number): [Uint32Array, numb
   return [values, places];
 }
 
-/** The result is 0 if there is no note. */
+/** Returns the event sequence number of the newest stored note, or 0 if there is none. */
 export function lastSequence(database: Database): number {
   return Number(tableOf(database, 'note_row').last()?.[0] ?? 0);
 }
 
-/** Finds notes by id and timestamp. It keeps blocks, so it must not outlive its transaction. */
+/**
+ * Finds transfer notes by their transfer's id and timestamp. It caches blocks, so it must not
+ * outlive its transaction.
+ */
 export class NoteFinder {
   readonly #database: Database;
-  /** Notes that are asked for together mostly lie together. */
+  /**
+   * Cache of the blocks of the time window read last. Notes that are requested together are usually
+   * stored together.
+   */
   #last: { readonly window: bigint; readonly blocks: readonly NoteBlock[] } | null = null;
 
   constructor(database: Database) {
     this.#database = database;
   }
 
-  /** Gives all notes with the key at `key`, ascending by sequence. */
+  /**
+   * Returns the block and offset of every note whose id and timestamp equal those at `keys[key]`,
+   * ascending by sequence number.
+   */
   find(keys: Uint32Array, key: number): [block: NoteBlock, at: number][] {
     const timestamp = u64At(keys, key + NoteWord.timestamp);
     if (timestamp >= 2n ** 63n) return [];

@@ -14,23 +14,29 @@ import { lastSequence, NoteFinder } from './rows.ts';
 
 const INSERT = 'INSERT OR FAIL INTO note_row VALUES (?, ?, ?)';
 
-/** A page has this much for its rows, none of which then needs an overflow page. */
+/** Usable words in an SQLite page. Rows that fit into it need no overflow page. */
 const PAGE_WORDS = PAGE_BYTES / WORD_BYTES - 8;
-/** A block takes this much of its page besides its notes, with what SQLite adds. */
+/** Overhead of a block of notes in its page, in words: its trailer and SQLite's row header. */
 const BLOCK_EXTRA_WORDS = TRAILER_WORDS + 6;
 
 const NO_ROW_TIMESTAMP = new Uint32Array(2);
 const derivedEvent = new Uint32Array(EVENT_ROW_WORDS);
 
-/** Writes the tables of notes. The caller must roll back after an error. */
+/**
+ * Writes transfer notes and their index by reference, and applies erasures. The caller must roll
+ * back after an error.
+ */
 export class NoteWriter {
   readonly #database: Database;
   /**
-   * Blocks are cut to fill the table's last page. This is a guess of its free words: a wrong one only
-   * wastes space, until a block begins a page where the guess expects it to.
+   * Estimate of the free words in note_row's last page, which the next block is sized to fill. A
+   * wrong estimate only wastes space, until a block starts a page where the estimate expects it.
    */
   #freeWords = 0;
-  /** The index of the newest part so far. Without it that part is read back when it is complete. */
+  /**
+   * Index by reference for the newest part (partition) of notes, built as they arrive. If null,
+   * that part is read back from the file once it is complete.
+   */
   #newest: PartBuilder | null = null;
 
   constructor(database: Database) {
@@ -38,12 +44,14 @@ export class NoteWriter {
   }
 
   /**
-   * Stores notes and applies erasures, both as a fold has them. `events` are consecutive EVENT rows
-   * with those of the notes among them. Notes behind a base have none.
+   * Stores the notes and applies the erasures in `notes`, packed as in a write batch. `events` are
+   * consecutive audit EVENT rows that include those of the notes, or null for notes kept from
+   * before the archive horizon.
    */
   put(notes: Uint32Array, events: Uint32Array | null): void {
     const database = this.#database;
-    // A table's first page becomes an inner one when it is full, and must not keep its rows then.
+    // When a table's first page fills up it becomes an interior page, which must not keep stale
+    // copies of its rows.
     database.pragma('secure_delete = FAST');
     const added: number[] = [];
     const erasures: number[] = [];
@@ -51,7 +59,7 @@ export class NoteWriter {
       (notes[at + NoteWord.form] === NoteForm.erasure ? erasures : added).push(at);
     }
     let last = lastSequence(database);
-    // A transaction was rolled back.
+    // A mismatch means that a transaction was rolled back.
     if (this.#newest?.sequence !== last) this.#newest = null;
     const complete = new Map<number, Part | undefined>();
     for (const at of added) {
@@ -77,12 +85,15 @@ export class NoteWriter {
     }
   }
 
-  /** Call this before notes are deleted. */
+  /** Discards the in-memory index of the newest notes. Call it before notes are deleted. */
   forgetIndex(): void {
     this.#newest = null;
   }
 
-  /** Makes a block of as many notes as may share one, from `places[from]` on. */
+  /**
+   * Builds a block from the notes at `offsets[from]` onwards: as many as fit into the page and
+   * share a time window, an index part and a row timestamp.
+   */
   #nextBlock(
     notes: Uint32Array,
     places: readonly number[],
@@ -110,7 +121,10 @@ export class NoteWriter {
     return NoteBlock.of(notes, places.slice(from, end), times.subarray(time, time + 2));
   }
 
-  /** Applies the erasures at these places, and gives the sequences of the notes that they have hit. */
+  /**
+   * Applies the erasures that start at `offsets` in `erasures`, and returns the sequence numbers of
+   * the notes erased.
+   */
   #erase(erasures: Uint32Array, places: readonly number[]): number[] {
     const finder = new NoteFinder(this.#database);
     const hit: number[] = [];
@@ -127,7 +141,7 @@ export class NoteWriter {
   }
 }
 
-/** Inserts `value` under the keys of the block. */
+/** Inserts `value` into note_row under the keys of `block`, and updates the Merkle trees. */
 export function insertBlock(database: Database, block: NoteBlock, value: Uint32Array): void {
   const { sequence, timestamp } = block;
   prepared(database, INSERT).run(sequence, timestamp, value);
@@ -139,13 +153,16 @@ export function putErasedIndex(database: Database, index: number): void {
   tableOf(database, 'note_erasure').put(1, index);
 }
 
-/** Gives the place in `events` of the event of the note at `at`. */
+/** Returns the offset in `events` of the audit event for the note at `notes[at]`. */
 function eventOf(notes: Uint32Array, at: number, events: Uint32Array): number {
   const first = safeIntegerAt(events, EventRowWord.sequence);
   return (sequenceOfNote(notes, at) - first) * EVENT_ROW_WORDS;
 }
 
-/** The events of notes are stored nowhere else, so the block must give each back word for word. */
+/**
+ * Asserts that the audit event derived from each note in the block equals the one in `events`,
+ * because those events are stored nowhere else.
+ */
 function assertEvents(block: NoteBlock, events: Uint32Array): void {
   for (const at of block.places) {
     block.copyEvent(at, derivedEvent, 0);

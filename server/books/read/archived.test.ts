@@ -128,7 +128,7 @@ function wordsOf(row: string): Uint32Array {
   return Uint32Array.from(row.split(','), Number);
 }
 
-it('gives statements and queries whole, or says that they are archived', async () => {
+it('returns statements and queries whole, or reports that they are archived', async () => {
   const { horizon, compare } = agedUnits();
   const later = { fromTimestamp: horizon.time + 1n };
   for (const reversed of [false, true]) {
@@ -156,7 +156,7 @@ it('gives statements and queries whole, or says that they are archived', async (
   }
 });
 
-it('gives balances from the horizon on, and earlier ones of an idle account', async () => {
+it('returns balances from the horizon on, and earlier ones of an idle account', async () => {
   const { horizon, compare } = agedUnits();
   const outcomes = new Set<string>();
   for (const at of [horizon.row - 1n, horizon.row, horizon.row + 6_000_000_000n]) {

@@ -35,7 +35,7 @@ test.each([
   ['requested_row', "x'ffffffff' || substr(amount, 5)", ''],
   ['event', "substr(row, 1, 20) || x'07' || substr(row, 22)", ''],
   ['event', null, 'WHERE sequence = 2'],
-])('a damaged or lost row of %s is named, and not read on', (table, spoilt, where) => {
+])('a corrupt or lost row of %s is reported, and stops the read', (table, spoilt, where) => {
   const database = new Sqlite(file);
   const column = table === 'requested_row' ? 'amount' : 'row';
   const { changes } = database
@@ -55,7 +55,7 @@ test.each([
 test.each([
   [300, 10],
   [2, 3_000],
-])('%i seals of %i transfers each cost about one reading of the books', (seals, transfers) => {
+])('%i seals of %i transfers each cost about one pass over the books', (seals, transfers) => {
   const path = booksFile(folder, UNIT + 1);
   prepareFile(path, UNIT + 1, 'c');
   const [writer, maker] = [new BooksWriter(path, UNIT + 1), new WriteBatchMaker(UNIT + 1)];

@@ -26,19 +26,23 @@ import { findHandle } from './image-reader.ts';
 import { NoteReader } from './note-reader.ts';
 import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
 
-/** The audit log reads each row once and in order, so a larger cache would not help. */
+/**
+ * Page cache size for the audit log's connection. It reads each row once and in order, so more
+ * would not help.
+ */
 const CACHE_KIB = 512;
 
 /**
- * Events are few among transfers, so a read begins with this many and takes more only if they don't
- * reach far enough.
+ * Number of events in the first read of a batch. Events are rare among transfers, so more are read
+ * only if these don't reach far enough.
  */
 const FIRST_EVENTS = 16;
 
 /**
- * The reader may be in any thread, beside the thread that writes the file. It throws `BooksDamage`
- * for a damaged row, and `archived` for a cursor behind the base. Close it before the writer, for only the last writer to close a file removes
- * its WAL.
+ * Reads the audit log's records from a unit's SQLite file, in any thread, while the file is being
+ * written. It throws `BooksDamage` for a corrupt row, and `archived` for a cursor before the
+ * archive horizon. Close it before the writer, because the WAL is removed only if a writer closes
+ * last.
  */
 export class AuditReader implements AuditSource {
   readonly #path: string;
@@ -54,43 +58,58 @@ export class AuditReader implements AuditSource {
     return this.#inForce().read(after, limit);
   }
 
-  /** The file holds this many rows of transfers. The count is unchecked, and only tells of progress. */
+  /**
+   * Returns the unit's number of transfer rows, archived ones included. It is unverified, so use it
+   * only to report progress.
+   */
   transfers(): number {
     return (this.#open ?? this.#inForce()).transfers();
   }
 
-  /** The file holds this many rows of transfers after this timestamp. */
+  /** Returns the number of transfer rows after the row timestamp `row`, unverified. */
   transfersAfter(row: bigint): number {
     if (row === 0n) return this.transfers();
     return this.#inForce().rows.countAfter(row);
   }
 
-  /** The result reads the generation that is in force now, so don't keep it. */
+  /**
+   * Reader of transfer notes for the current file. Don't keep it, because a snapshot may replace
+   * the file.
+   */
   get notes(): NoteReader {
     return this.#inForce().notes;
   }
 
-  /** Gives the base that is in force now, or null. Don't keep it. */
+  /**
+   * Returns the current archive base (the unit's state at the archive horizon), or null if there is
+   * none. Don't keep it, because it may be replaced.
+   */
   base(): (StoredBase & { readonly horizon: Horizon }) | null {
     const { archive } = this.#inForce();
     const { base } = archive;
     return base && { ...archive.stored(base), horizon: base.horizon };
   }
 
-  /** Gives the handle of an account, or null if the books lack it. */
+  /**
+   * Returns the handle (index within the unit) of an account, or null if the unit has no such
+   * account.
+   */
   handleOf(account: bigint): number | null {
     const id = Buffer.from(account.toString(16).padStart(32, '0'), 'hex');
     return findHandle(this.#inForce().file, idWords(id));
   }
 
-  /** The result reads the generation that is in force now, so don't keep it. */
+  /**
+   * Reader of the archive horizon and base for the current file. Don't keep it, because a snapshot
+   * may replace the file.
+   */
   get archive(): BaseReader {
     return this.#inForce().archive;
   }
 
   #inForce(): OpenFile {
-    // A copy from another replica may have replaced the file by another generation, which has the
-    // same rows and more.
+    // A snapshot may have replaced the file with a new generation, which has the same rows and
+    // more.
     const path = realpathSync.native(this.#path);
     if (this.#open?.path === path) return this.#open;
     this.close();
@@ -141,7 +160,7 @@ class OpenFile {
       const time = new Date(Number(base.horizon.time / 1_000_000n)).toISOString();
       throw new EvenkeelError('archived', `archived: the records up to ${time} are in the backup`);
     }
-    // A seal ends its batch, so rows are read only as far as the events have shown that there is none.
+    // A seal ends its batch, so read rows only as far as the events show that no seal comes first.
     let events: Uint32Array = new Uint32Array(0);
     const pieces: Uint32Array[] = [];
     let [last, rowCount] = [after.row, 0];
@@ -168,12 +187,15 @@ class OpenFile {
 interface WholeEvents {
   readonly rows: Uint32Array;
   readonly count: number;
-  /** The last event comes after the transfer row with this timestamp. */
+  /** Timestamp of the transfer row that precedes the last event, or 0 if there is no event. */
   readonly lastRow: bigint;
   readonly isSealed: boolean;
 }
 
-/** Gives the events of which all rows are here, up to the first seal. */
+/**
+ * Returns the leading audit events whose rows are all in `rows` (an event may span several), up to
+ * and including the first seal.
+ */
 function wholeEvents(rows: Uint32Array): WholeEvents {
   let [end, count, isSealed] = [0, 0, false];
   for (let at = 0; at < rows.length && !isSealed; at += EVENT_ROW_WORDS) {

@@ -10,11 +10,14 @@ import type { ReferencePage, ReferenceQuery } from '../../core/books/notes.ts';
 import { isCorruption } from '../file/corruption.ts';
 import type { BooksReader } from './reader.ts';
 
-/** The reads of `Books`, for servers and for the simulator. Damage that one meets starts the repair. */
+/**
+ * Implements the read methods of `Books` (a unit's durable state) for servers and the simulator. A
+ * read that meets corruption reports it to `noteCorruption`, which starts the repair.
+ */
 export abstract class BooksReads {
   abstract readonly corruption: string | null;
 
-  /** Throws if the file can't be opened. */
+  /** The reader of the unit's SQLite file. Throws if the file can't be opened. */
   protected abstract get reader(): BooksReader;
 
   abstract noteCorruption(corruption: string): void;
@@ -83,7 +86,10 @@ export abstract class BooksReads {
     }
   }
 
-  /** Gives undefined if `read` meets damage. */
+  /**
+   * Returns the result of `read`, or undefined if it meets corruption, which is recorded. Other
+   * errors are thrown.
+   */
   unlessCorrupt<T>(read: () => T): T | undefined {
     try {
       return this.reading(read);

@@ -78,7 +78,7 @@ function reading<T>(read: (reader: BooksReader) => T): T {
 
 const load = (): unknown => reading((reader) => [...reader.image().accounts]);
 
-test('sound books load', () => {
+test('intact books load', () => {
   expect(load()).toHaveLength(1);
 });
 
@@ -139,7 +139,7 @@ describe('a flipped bit is found when it is read, and named', () => {
   });
 });
 
-describe('damage that SQL could do is found too', () => {
+describe('corruption caused through SQL is detected too', () => {
   test.each([
     ['DELETE FROM account_row WHERE rowid = 3', 'table account_row: rows are missing'],
     [

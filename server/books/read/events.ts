@@ -12,9 +12,9 @@ const STORED_WORDS = EVENT_ROW_WORDS + 1;
 const CHUNK_ROWS = 4_096;
 
 /**
- * Gives the `count` EVENT rows that follow the sequence `after`, or all if there are fewer. Those of
- * notes come from their blocks (notes/block.ts), and the others from the table event. `after` must
- * not lie behind the base.
+ * Returns up to `count` audit EVENT rows that follow the sequence number `after`, which must not be
+ * before the archive base. Events of notes are derived from note blocks (notes/block.ts), and all
+ * others come from the table `event`.
  */
 export function readEvents(file: CheckedFile, after: number, count: number): Uint32Array {
   const rows = new Uint32Array(count * EVENT_ROW_WORDS);
@@ -32,7 +32,7 @@ export function readEvents(file: CheckedFile, after: number, count: number): Uin
   return rows.subarray(0, found * EVENT_ROW_WORDS);
 }
 
-/** Yields all EVENT rows after this sequence, many at a time. */
+/** Yields all audit EVENT rows after the sequence number `after`, in chunks. */
 export function* eventChunks(file: CheckedFile, after: number): Generator<Uint32Array> {
   for (let last = after; ; ) {
     const rows = readEvents(file, last, CHUNK_ROWS);
@@ -42,7 +42,11 @@ export function* eventChunks(file: CheckedFile, after: number): Generator<Uint32
   }
 }
 
-/** Copies the rows of the table to their places. If it has later ones, no place may stay empty. */
+/**
+ * Copies rows of the table `event` into their slots in `rows`, whose first slot is for sequence
+ * `after` + 1. `hasLater` means that an event beyond the last slot was seen, so every slot must end
+ * up filled.
+ */
 function copyStored(
   file: CheckedFile,
   after: number,
@@ -64,7 +68,10 @@ function copyStored(
   return { copied: stored.length / STORED_WORDS, hasLater: false };
 }
 
-/** Copies the events of notes to their places, and counts them. */
+/**
+ * Derives the audit events of notes into their slots in `rows`, whose first slot is for sequence
+ * `after` + 1. Returns their number.
+ */
 function copyOfNotes(file: CheckedFile, after: number, rows: Uint32Array): number {
   const through = after + rows.length / EVENT_ROW_WORDS;
   let count = 0;

@@ -6,7 +6,10 @@ import { keyOf, type RunReader } from '../runs/reader.ts';
 import { probeAccount } from './image-reader.ts';
 import { TIMESTAMP_MAX } from './stored-rows.ts';
 
-/** Reads the balances that accounts had, of which only some are stored. */
+/**
+ * Reads accounts' past balances from the history index. It is sparse: an entry for every
+ * HISTORY_EVERY rows of an account, or for every row if the account has the `history` flag.
+ */
 export class HistoryReader {
   readonly #file: CheckedFile;
   readonly #runs: RunReader;
@@ -17,13 +20,14 @@ export class HistoryReader {
   }
 
   /**
-   * Gives the timestamp of an entry of the account at or after `from`, with at least `rows` of the
-   * account's rows in between, or null if the history is too short.
+   * Returns the timestamp of an entry in the account's balance history that is at least `rows` of
+   * its rows after `from`, or null if there is none.
    */
   timestampFrom(accountId: Uint32Array, from: bigint, rows: number): bigint | null {
     if (from > TIMESTAMP_MAX) return null;
     return this.#reading(() => {
-      // Without an entry a walk begins at the newest row, and gives the same result.
+      // An unverified "not found" is safe here: the walk then starts at the newest row, with the
+      // same result.
       const account = probeAccount(this.#file, accountId);
       if (account === null) return null;
       const { handle, row } = account;
@@ -34,7 +38,7 @@ export class HistoryReader {
     });
   }
 
-  /** Gives the account's newest entry at or before `timestamp`, or null. */
+  /** Returns the account's newest stored balances at or before `timestamp`, or null. */
   balancesAt(handle: number, timestamp: bigint): HistoryBalances | null {
     const until = timestamp < TIMESTAMP_MAX ? timestamp : TIMESTAMP_MAX;
     return this.#reading(() => {

@@ -12,7 +12,10 @@ const ENTRIES_AT_ONCE = 4_096;
 const ID_WORDS = 4;
 const LAST_KEY = Buffer.alloc(16, 0xff);
 
-/** Reads the ids that are taken, by transfers or burnt, in their order. */
+/**
+ * Lists the transfer ids in use in ascending order: those of booked transfers, and failed ids
+ * (tombstones).
+ */
 export class IdReader {
   readonly #file: CheckedFile;
   readonly #runs: RunReader;
@@ -24,7 +27,7 @@ export class IdReader {
     this.#burnt = tableOf(file.database, 'transfer_id');
   }
 
-  /** Gives 0 if no id is taken. */
+  /** Returns the greatest transfer id in use, or 0 if there is none. */
   greatest(): Uint32Array {
     const file = this.#file;
     const stored = file.reading('transfer_id', () => this.#burnt.last<FailedIdColumns>());
@@ -34,11 +37,15 @@ export class IdReader {
     return lasts.reduce((max, id) => (greater(id, 0, max, 0) ? id : max), burnt);
   }
 
-  /** Gives at most `limit` ids after this one, or from the first on for null. */
+  /**
+   * Returns up to `limit` ids in use that are greater than `id`, or the lowest ones if `id` is
+   * null.
+   */
   after(id: Uint32Array | null, limit: number): Uint32Array {
     const read = (): Uint32Array => {
       const inRuns = this.#inRunsAfter(id, limit);
-      // Burnt ids beyond a full page of the runs would be read for nothing, and again with each page.
+      // Stop at the last id of a full page. Failed ids beyond it would be read in vain, again for
+      // each page.
       const isFull = limit > 0 && inRuns.length === limit * ID_WORDS;
       const last = isFull ? keyOf(inRuns, inRuns.length - ID_WORDS) : LAST_KEY;
       return merged(inRuns, this.#failedIdsAfter(id, last, limit), limit);
@@ -47,8 +54,8 @@ export class IdReader {
   }
 
   /**
-   * Yields the id and the row timestamp of all transfers up to this timestamp, and of some later
-   * ones. No transaction stays open in between.
+   * Yields chunks of (id, row timestamp) pairs for all transfers up to the timestamp `until`, and
+   * possibly some later ones. No transaction stays open between chunks.
    */
   *entries(until: bigint): Generator<Uint32Array> {
     for (let start: Uint32Array = new Uint32Array(IDS.keyWords); ; ) {
@@ -63,7 +70,7 @@ export class IdReader {
 
   #inRunsAfter(id: Uint32Array | null, limit: number): Uint32Array {
     const ids = new Uint32Array(limit * ID_WORDS);
-    // No timestamp is as high as this one.
+    // The timestamp 2^63 is above all real ones, so the search starts after `id`.
     let start: Uint32Array =
       id === null ? new Uint32Array(IDS.keyWords) : Uint32Array.of(...id.toReversed(), 2 ** 31, 0);
     let to = 0;
@@ -81,12 +88,12 @@ export class IdReader {
   #failedIdsAfter(id: Uint32Array | null, last: Uint8Array, limit: number): Uint32Array {
     const after = id === null ? undefined : [keyOf(id, 0)];
     const rows = this.#burnt.rows<FailedIdColumns>({ after, end: [last], limit });
-    // Turning all bytes of an id round is its own inverse.
+    // Reversing the bytes is its own inverse.
     return idColumn(wordsOf(Buffer.concat(rows.map(([key]) => key))), ID_WORDS);
   }
 }
 
-/** Gives the first `limit` ids of two ascending lists. */
+/** Merges two ascending lists of ids, and returns the first `limit`. */
 function merged(a: Uint32Array, b: Uint32Array, limit: number): Uint32Array {
   const ids = new Uint32Array(Math.min(limit * ID_WORDS, a.length + b.length));
   for (let inA = 0, inB = 0, to = 0; to < ids.length; to += ID_WORDS) {

@@ -30,8 +30,8 @@ import { NewestBalances, PIECE_ROWS } from './newest-balances.ts';
 import type { RowReader } from './row-reader.ts';
 
 /**
- * Reads everything that a machine starts from. `indexNow` tells whether a commit has come in
- * between.
+ * Reads the state from which a unit's state machine starts. Accounts and timeouts are read lazily,
+ * and throw if `indexNow` (the file's current log index) shows a commit in between.
  */
 export function readImage(file: CheckedFile, rows: RowReader, indexNow: () => number): BooksImage {
   const read = (): BooksImage => {
@@ -87,8 +87,9 @@ export function countAccounts(database: Database): number {
 }
 
 /**
- * Finds an account's stored row by SQLite's index of ids. The row is checked, but the index has no
- * tree, which would slow down every new account. So null does not prove that the account is absent.
+ * Looks up an account's stored row through SQLite's index of ids. The row is verified, but the
+ * index has no Merkle tree, which would slow down account creation. So null does not prove that the
+ * account is absent.
  */
 export function probeAccount(
   file: CheckedFile,
@@ -103,7 +104,10 @@ export function probeAccount(
   throw file.damage('account_row', 'its index leads to another account');
 }
 
-/** Gives null if the books lack the account. To be sure of that, it reads all accounts. */
+/**
+ * Returns the handle (index within the unit) of an account, or null if it doesn't exist. A miss
+ * scans all accounts, because the index of ids is unverified.
+ */
 export function findHandle(file: CheckedFile, id: Uint32Array): number | null {
   return tablesOf(file.database).atomically(() => {
     const found = probeAccount(file, id);
@@ -138,7 +142,10 @@ export function* readAccounts(file: CheckedFile, assertIndex: () => void): Gener
   }
 }
 
-/** The stored row has its CRC-32 in the word of the handle. This puts the handle back. */
+/**
+ * Verifies the CRC-32 that each stored account row has in its handle's word, and restores the
+ * handle there. Returns `rows`.
+ */
 function checkAccounts(file: CheckedFile, rows: Uint32Array, firstHandle: number): Uint32Array {
   let handle = firstHandle;
   for (let at = 0; at < rows.length; at += ACCOUNT_ROW_WORDS) {
@@ -152,7 +159,10 @@ function checkAccounts(file: CheckedFile, rows: Uint32Array, firstHandle: number
   return rows;
 }
 
-/** Gives all rows of a small table in the order of its key. */
+/**
+ * Returns all rows of a small table (open crossings, decisions, channels or seals), unpacked and in
+ * key order.
+ */
 export function readSmallTable(file: CheckedFile, table: TableName, rowWords: number): Uint32Array {
   const stored = file.reading(table, () => tableOf(file.database, table).rows());
   const blocks = stored.map((columns, position) => {
@@ -164,8 +174,9 @@ export function readSmallTable(file: CheckedFile, table: TableName, rowWords: nu
 }
 
 /**
- * The newest seal must be there, for `meta` knows its epoch. A missing older one shows in the chain
- * of seals.
+ * Returns all stored rows of epoch seals (balance snapshots). Throws unless the newest has the
+ * epoch that `meta` names. A missing older seal is detected later, as a break in the chain of
+ * seals.
  */
 export function readSeals(file: CheckedFile): Uint32Array {
   const rows = readSmallTable(file, 'seal', SEAL_ROW_WORDS);

@@ -20,7 +20,7 @@ import { StoredRows } from './stored-rows.ts';
 
 const NOTES_AT_ONCE = 1_024;
 
-/** Reads what stays behind a base from the books' file. */
+/** Reads the transfers, ids and notes from before the archive horizon that archiving must keep. */
 export class Kept extends Retention {
   readonly #file: CheckedFile;
 
@@ -30,7 +30,10 @@ export class Kept extends Retention {
     this.#file = file;
   }
 
-  /** Yields all that is kept. A chunk may be empty, and each takes a limited time. */
+  /**
+   * Yields everything that archiving keeps, as snapshot chunks. Each takes bounded time, so some
+   * may be empty.
+   */
   *chunks(): Generator<BooksChunk> {
     yield* this.transfers();
     for (const entries of new IdReader(this.#file).entries(this.base.horizon.row)) {
@@ -63,7 +66,10 @@ export class Kept extends Retention {
     }
   }
 
-  /** Yields the notes behind the base that are still there, kept or not. */
+  /**
+   * Yields all notes from before the archive horizon that are still stored, whether they are to be
+   * kept or not.
+   */
   *notes(): Generator<Uint32Array> {
     const reader = new NoteReader(this.#file);
     for (let after = 0; ; ) {

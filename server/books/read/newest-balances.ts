@@ -6,23 +6,32 @@ import { BLOCKS_TABLE, newestFirst, readSpan } from '../file/account-blocks.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 
 const PIECE_SHIFT = 12;
-/** Accounts are read in pieces of this many, which fit in the cache and lie in one group. */
+/** Number of accounts that are read at a time, small enough to fit in the processor's cache. */
 export const PIECE_ROWS = 1 << PIECE_SHIFT;
-/** An entry with two balances below 2^32 takes this many words, with its widths. */
+/**
+ * Typical size in words of a packed entry of balances, with its widths word: an entry with 2
+ * non-zero balances below 2^32.
+ */
 const USUAL_WORDS = 7;
 
 /**
- * Brings pieces of the table account_row up to date. It reads all blocks at once, and keeps the
- * newest entry of each account packed until its piece is asked for. So a start needs little more
- * memory than the accounts take in the end.
+ * Applies the newest balances from the log of balances (account_block) to chunks of account_row. It
+ * reads the whole log first, and keeps each account's newest entry packed until its chunk comes. So
+ * startup needs little more memory than the loaded accounts.
  */
 export class NewestBalances {
   readonly #file: CheckedFile;
-  /** Each piece has its entries one after the other, with the widths in front of each. */
+  /**
+   * For each chunk of accounts, their newest packed entries, each preceded by its widths word. Null
+   * if there are none, or once they are applied.
+   */
   readonly #pieces: (Uint32Array | null)[];
   readonly #lengths: Uint32Array;
 
-  /** The caller must have a transaction open, in which account_row has `accounts` rows. */
+  /**
+   * Reads the log of balances. The caller must have a transaction open in which account_row has
+   * `accounts` rows.
+   */
   constructor(file: CheckedFile, accounts: number) {
     const { database } = file;
     this.#file = file;
@@ -36,7 +45,10 @@ export class NewestBalances {
     });
   }
 
-  /** `rows` are one piece and have their handles. Pieces must come once each, and in order. */
+  /**
+   * Overwrites the balances in `rows`, one chunk of account rows with their handles restored. Pass
+   * each chunk once, in order.
+   */
   applyTo(rows: Uint32Array): void {
     const firstHandle = rows[AccountRowWord.handle]!;
     const piece = firstHandle >>> PIECE_SHIFT;
@@ -50,7 +62,10 @@ export class NewestBalances {
     }
   }
 
-  /** Keeps the entries of accounts that have no bit in `seen` yet. */
+  /**
+   * Keeps the block's newest entry for each account that is not yet in the bitmap `seen`, and marks
+   * it there.
+   */
   #keepNew(block: AccountBlock, seen: Int32Array, accounts: number): void {
     const { entries, stride, widths } = block;
     for (let at = entries.length - stride; at >= 0; at -= stride) {

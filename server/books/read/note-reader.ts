@@ -15,17 +15,26 @@ import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
 import { lastSequence, NoteFinder, readNotes, scanNotes } from '../notes/rows.ts';
 import { TIMESTAMP_MAX } from './stored-rows.ts';
 
-/** A search ends after this many parts of the index, which takes some milliseconds. */
+/**
+ * Number of index parts after which a search by reference ends its page, which limits it to some
+ * milliseconds.
+ */
 const SEARCHED_PARTS_MAX = 512;
 
 type PartRow = [number: bigint, first: bigint, last: bigint, fences: Buffer];
 
 const NONE = new Uint32Array(0);
 
-/** Reads notes as `Books` describes it. */
+/**
+ * Reads transfer notes from a unit's SQLite file: by transfer, by sequence number or by reference.
+ * `Books` documents the methods' contracts.
+ */
 export class NoteReader {
   readonly #file: CheckedFile;
-  /** Each search needs all parts, and they seldom change. */
+  /**
+   * Cache of the table note_part, valid while its Merkle checksum is unchanged. Every search needs
+   * all rows, and they seldom change.
+   */
   #parts: { readonly checksum: number; readonly rows: readonly PartRow[] } | null = null;
 
   constructor(file: CheckedFile) {
@@ -72,14 +81,15 @@ export class NoteReader {
     );
   }
 
-  /** All statements of `read` see one state. */
+  /** Runs `read` in one transaction, and adds the file and table names to its errors. */
   #reading<T>(read: () => T): T {
     return this.#file.reading('note_row', () => tablesOf(this.#file.database).atomically(read));
   }
 
   /**
-   * Imported transfers bring their own timestamps, so parts may overlap in time. They are taken by
-   * the edge that the search meets first, and all before the edge of the next one is then known.
+   * Returns one page of the notes with a reference. Index parts may overlap in time, because
+   * imported transfers bring their own timestamps. So parts are searched in the order of their
+   * nearer time bound, and the result is complete up to the bound of the next unsearched part.
    */
   #search(query: ReferenceQuery): ReferencePage {
     const { database } = this.#file;
@@ -117,7 +127,10 @@ export class NoteReader {
   }
 }
 
-/** Gives the keys of those notes at `places` that the query asks for. */
+/**
+ * Returns the keys (id and timestamp) of the notes at `offsets` that match the query's reference
+ * and time range.
+ */
 function keysWithReference(
   rows: Uint32Array,
   places: readonly number[],
@@ -137,7 +150,10 @@ function keysWithReference(
   return concat(keys);
 }
 
-/** The content of a note with this reference begins with these bytes. */
+/**
+ * Returns `reference` encoded as protobuf field 1, which is how the content of a note with that
+ * reference begins.
+ */
 function fieldOf(reference: Uint8Array): Uint8Array {
   const { length } = reference;
   const size = length < 0x80 ? [length] : [(length & 0x7f) | 0x80, length >>> 7];

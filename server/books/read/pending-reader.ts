@@ -11,9 +11,13 @@ import { crc32OfWords } from '../file/crc32.ts';
 
 type Stored = [timestamp: bigint, state: bigint, deadline: bigint, resolved: bigint, crc: bigint];
 
-/** A piece of an image holds this many timeouts, which take 256 KiB. */
+/**
+ * Number of unresolved pending transfers that are read at a time at startup. Their timeouts take up
+ * to 256 KiB.
+ */
 const PIECE_ROWS = 16_384;
 
+/** Reads the states and deadlines of pending transfers from the table pending_row. */
 export class PendingReader {
   readonly #file: CheckedFile;
   readonly #all: Table;
@@ -25,15 +29,18 @@ export class PendingReader {
     this.#unresolved = tableOf(file.database, 'pending_unresolved');
   }
 
-  /** Gives the PENDING row of the pending transfer with this row timestamp, or null. */
+  /**
+   * Returns the PENDING row (state, deadline, time of resolution) of the pending transfer with this
+   * row timestamp, or null.
+   */
   rowAt(timestamp: bigint): Uint32Array | null {
     const stored = this.#file.reading('pending_row', () => this.#all.get<Stored>(timestamp));
     return stored === undefined ? null : this.#check(stored);
   }
 
   /**
-   * Yields the deadlines of unresolved pending transfers in pieces. `assertIndex` runs after each
-   * read.
+   * Yields the deadlines of unresolved pending transfers, in chunks. It calls `assertIndex` after
+   * each read, so that the caller can detect a concurrent commit.
    */
   *timeouts(assertIndex: () => void): Generator<Uint32Array> {
     for (const unresolved of this.#pieces(this.#unresolved, PIECE_ROWS)) {
@@ -53,7 +60,7 @@ export class PendingReader {
     assertIndex();
   }
 
-  /** Yields all PENDING rows in pieces. */
+  /** Yields the state rows of all pending transfers, resolved or not, in chunks of `chunkRows`. */
   *all(pieceRows: number): Generator<Uint32Array> {
     for (const all of this.#pieces(this.#all, pieceRows)) {
       const piece = new Uint32Array(all.length * PENDING_ROW_WORDS);

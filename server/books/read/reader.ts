@@ -24,7 +24,10 @@ import { RowReader } from './row-reader.ts';
 import { ScanReader } from './scan-reader.ts';
 import { walkTransfers } from './walk.ts';
 
-/** Reads one unit's file over a connection of its own, and checks everything that it reads. */
+/**
+ * Reads one unit's SQLite file over its own read-only connection, and verifies everything that it
+ * reads.
+ */
 export class BooksReader {
   readonly notes: NoteReader;
   readonly #file: CheckedFile;
@@ -62,7 +65,10 @@ export class BooksReader {
     return this.#file.reading('meta', () => readMeta(this.#file.database));
   }
 
-  /** A commit up to this index is done, so any older state of the file is damage from now on. */
+  /**
+   * Records that the file has committed up to this Raft log index. From now on, reading an older
+   * state counts as corruption.
+   */
   committed(index: number): void {
     tablesOf(this.#file.database).indexMin = index;
   }

@@ -18,7 +18,7 @@ import { RunReader } from '../runs/reader.ts';
 import { PendingReader } from './pending-reader.ts';
 import { type RowSpan, StoredRows } from './stored-rows.ts';
 
-/** Finds transfer rows by id or by row timestamp, and adds the pending state to each. */
+/** Finds transfer rows by id or by row timestamp, and fills in each row's pending state. */
 export class RowReader {
   readonly pendings: PendingReader;
   readonly runs: RunReader;
@@ -67,14 +67,17 @@ export class RowReader {
     }
   }
 
-  /** Gives the row booked at this timestamp. A missing row is damage. */
+  /** Returns the transfer row with this row timestamp. Throws `BooksDamage` if it is missing. */
   transferAt(timestamp: bigint): Uint32Array {
     const row = this.#stored.at(timestamp);
     if (row === null) throw this.#file.damage('transfer_row', `row ${timestamp} is missing`);
     return this.#withState(row);
   }
 
-  /** Gives null in place of a row behind the base that is gone. */
+  /**
+   * Returns the transfer row with this row timestamp, or null if archiving has deleted it. Throws
+   * if a newer row is missing.
+   */
   unlessDeleted(timestamp: bigint): Uint32Array | null {
     const row = this.#stored.at(timestamp);
     if (row !== null) return this.#withState(row);
@@ -107,7 +110,10 @@ export class RowReader {
     return row;
   }
 
-  /** A missing state is damage, unless the row is about to be deleted too. */
+  /**
+   * Returns the state of a pending transfer. A missing state is corruption, unless archiving is
+   * about to delete the row too, which then counts as expired.
+   */
   #stateOf(row: Uint32Array): number {
     const timestamp = u64At(row, TransferRowWord.rowTimestamp);
     const pending = this.pendings.rowAt(timestamp);
@@ -117,7 +123,10 @@ export class RowReader {
     throw this.#file.damage('pending_row', `row ${timestamp} is missing`);
   }
 
-  /** The index has led from the id to this row. */
+  /**
+   * Returns the row at `timestamp`, to which the id index maps `ids[at]`, or 'archived' if it is
+   * deleted. Throws if the row has another id.
+   */
   #ofId(timestamp: bigint, ids: Uint32Array, at: number): LookUp {
     const row = this.unlessDeleted(timestamp);
     if (row === null) return 'archived';

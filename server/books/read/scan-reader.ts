@@ -16,7 +16,10 @@ type Range = Required<RowSpan>;
 
 const TABLES: Record<Indexed, string> = { userData: 'user_data', pending: 'pending_row' };
 
-/** Reads runs of a unit's rows, whichever accounts they belong to. */
+/**
+ * Scans a unit's transfer rows by time range, across all accounts: all rows, those with given user
+ * data, or unresolved pending transfers.
+ */
 export class ScanReader {
   readonly #file: CheckedFile;
   readonly #rows: RowReader;
@@ -43,7 +46,8 @@ export class ScanReader {
           source.kind === 'userData' ? this.#withUserData(source, left) : this.#pending(left);
         rows.push(...this.#rowsAt(source, found));
         if (found.length < left.limit || rows.length === limit) return rows;
-        // Millions of entries may have lost their rows. The next row of any kind counts for them.
+        // Archiving may have deleted the rows of millions of index entries. To bound the work,
+        // return the next existing row of any kind, and continue after it.
         const [row] = this.#rows.rowsWithin(beyond(left, found.at(-1)!, 1));
         if (row === undefined || rows.push(row) === limit) return rows;
         left = beyond(left, u64At(row, TransferRowWord.rowTimestamp), limit - rows.length);

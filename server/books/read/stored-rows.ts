@@ -12,7 +12,10 @@ const COUNT_AFTER = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM ${TABLE} WHERE t
 
 type Stored = [key: bigint, value: Buffer];
 
-/** A span has the rows from `from` to `to`, both included, up to `limit` of them. */
+/**
+ * Selects up to `limit` transfer rows with row timestamps from `from` through `to`, newest first if
+ * `reversed`.
+ */
 export interface RowSpan {
   readonly from: bigint;
   readonly to: bigint;
@@ -20,7 +23,9 @@ export interface RowSpan {
   readonly reversed?: boolean;
 }
 
-/** Rows `begin` to `end` of the block are in a span. */
+/**
+ * The rows of one block that a query selects: from index `begin` up to, but not including, `end`.
+ */
 interface Part {
   readonly block: RowBlock;
   readonly begin: number;
@@ -28,13 +33,16 @@ interface Part {
 }
 
 /**
- * Reads TRANSFER rows by their timestamps, in whichever form they are stored. It throws
- * `BooksDamage` for a value that fails its check.
+ * Reads transfer rows by row timestamp, whether they are stored in blocks or singly. Throws
+ * `BooksDamage` for a corrupt value.
  */
 export class StoredRows {
   readonly #file: CheckedFile;
   readonly #table: Table;
-  /** Rows that are asked for together mostly lie together, and no row ever changes. */
+  /**
+   * Cache of the block read last, valid for timestamps from `from` through `key`. Rows never
+   * change, and those requested together are usually stored together.
+   */
   #last: { readonly from: bigint; readonly key: bigint; readonly block: RowBlock } | null = null;
 
   constructor(file: CheckedFile) {
@@ -42,7 +50,7 @@ export class StoredRows {
     this.#table = tableOf(file.database, TABLE);
   }
 
-  /** Gives null if no row was booked at this time. */
+  /** Returns the transfer row with this row timestamp, or null if there is none. */
   at(timestamp: bigint): Uint32Array | null {
     const block = this.#reaching(timestamp);
     if (block === null) return null;
@@ -54,7 +62,7 @@ export class StoredRows {
     return isAtTime ? row : null;
   }
 
-  /** Gives the rows one after the other, in the order of the span. */
+  /** Returns the transfer rows that `span` selects, concatenated in its order. */
   within(span: RowSpan): Uint32Array {
     const parts = this.#file.reading(TABLE, () =>
       tablesOf(this.#file.database).atomically(() => this.#partsOf(span)),
@@ -74,21 +82,24 @@ export class StoredRows {
     return rows;
   }
 
-  /** Yields the values from the one that has a row after this time, each as it is stored and read. */
+  /** Yields each stored block that has a row after `timestamp`, with its key, raw and decoded. */
   *valuesAfter(timestamp: bigint): Generator<[key: bigint, value: Buffer, block: RowBlock]> {
     for (const stored of this.#table.each<Stored>({ after: [timestamp] })) {
       yield [...stored, this.#unpack(stored)];
     }
   }
 
-  /** Counting looks at each block after the time. The result is unchecked, and only tells of progress. */
+  /**
+   * Returns the number of transfer rows after `timestamp`, by scanning their blocks. It is
+   * unverified, so use it only to report progress.
+   */
   countAfter(timestamp: bigint): number {
     const count = () => this.#file.database.prepare(COUNT_AFTER).pluck().get(timestamp) as number;
     const earlier = this.#reaching(timestamp + 1n)?.countBefore(timestamp + 1n) ?? 0;
     return this.#file.reading(TABLE, count) - earlier;
   }
 
-  /** Gives the first block that ends at this time or later. */
+  /** Returns the first block whose last row is at or after `timestamp`, or null. */
   #reaching(timestamp: bigint): RowBlock | null {
     const last = this.#last;
     if (last !== null && timestamp >= last.from && timestamp <= last.key) return last.block;
@@ -120,7 +131,7 @@ export class StoredRows {
 
   #values({ from, to, reversed }: RowSpan): Iterable<Stored> {
     if (!reversed) return this.#table.each({ start: [from] });
-    // The block that reaches past `to` may have rows before it too.
+    // A block whose key is beyond `to` may still contain rows in the range.
     const start = to < TIMESTAMP_MAX ? this.#firstFrom(to) : undefined;
     return this.#table.each({ start, end: [from], reversed });
   }

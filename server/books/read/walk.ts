@@ -3,21 +3,22 @@ import type { AccountTransfersQuery } from '../../core/books/books.ts';
 import { sideOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 
-/** Gives a walk along an account's rows what it reads. */
+/** The reads that `walkTransfers` needs to follow the linked list of an account's rows. */
 export interface LinkedHistory {
   transferAt(timestamp: bigint): Uint32Array;
   /**
-   * Gives the timestamp of an entry in the account's history, as `HistoryReader.timestampFrom`
-   * says.
+   * Returns the timestamp of one of the account's rows that is at least `rows` of its rows after
+   * `from`, or null if the balance history has none.
    */
   historyTimestamp(accountId: Uint32Array, from: bigint, rows: number): bigint | null;
 }
 
 /**
- * Finds an account's rows by the links from each row back to the one before. The history of
- * balances tells where to start, for it has an entry at least every HISTORY_EVERY rows. A query
- * reads its `limit` rows and at most 2 * HISTORY_EVERY more, whatever the account's age and the
- * direction, and never holds more than `limit` of them. Reading a row takes a few microseconds.
+ * Returns an account's transfer rows in a time range, by following each row's link to the account's
+ * previous row. The balance history, which has an entry at least every HISTORY_EVERY rows, supplies
+ * the starting point. So a query reads at most `limit` + 2 * HISTORY_EVERY rows, whatever the
+ * account's age and the direction, and holds at most `limit`. Reading a row takes a few
+ * microseconds.
  */
 export function walkTransfers(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
   if (query.newestRowTimestamp === 0n || query.limit <= 0) return [];
@@ -39,8 +40,9 @@ function newestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint
 }
 
 /**
- * The links lead back only. The walk therefore starts late enough to pass `limit` rows on its way
- * to `fromTimestamp`, and keeps the last ones that it saw.
+ * Returns the oldest `limit` rows of the query's range. Links only lead backwards, so the walk
+ * starts at least `limit` rows after `fromTimestamp`, and keeps the last rows seen in a ring
+ * buffer.
  */
 function oldestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
   const enough = startAtOrAfter(history, query, query.limit, query.fromTimestamp);
@@ -56,8 +58,8 @@ function oldestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint
 }
 
 /**
- * Gives a row of the account with at least `rows` of its rows between `timestamp` and itself, or
- * else its newest row.
+ * Returns the timestamp at which to start a backward walk: a row of the account at least `rows`
+ * rows after `timestamp`, or else its newest row.
  */
 function startAtOrAfter(
   history: LinkedHistory,

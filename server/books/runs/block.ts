@@ -2,9 +2,10 @@ import { crc32 } from 'node:zlib';
 import { HISTORY, type Index, type Key } from './entries.ts';
 
 /**
- * A block has up to BLOCK_ENTRIES ascending entries, column by column. It begins with the least
- * value (u32) and the width (0 to 4 bytes) of each column. The columns follow, each value less the
- * least one. Last is a CRC-32 that starts from the block's place, so no block passes for another.
+ * Maximum number of entries in a block of an LSM run. A block stores sorted entries column by
+ * column, with frame-of-reference encoding: a header with each column's minimum (u32) and width (0
+ * to 4 bytes), then the columns as differences from their minimum. Last is a CRC-32 seeded with the
+ * block's key (`place`), so a misplaced block is detected.
  */
 export const BLOCK_ENTRIES = 128;
 const HEAD_BYTES = 5;
@@ -14,7 +15,10 @@ const MASKS = Int32Array.of(0, 0xff, 0xffff, 0xff_ffff, -1);
 const packed = new Uint8Array(HISTORY.entryWords * (HEAD_BYTES + 4 * BLOCK_ENTRIES) + CRC_BYTES);
 const packedView = new DataView(packed.buffer);
 
-/** The bytes are valid until the next call. */
+/**
+ * Encodes sorted index entries as a block to be stored under the key `place`. The result is valid
+ * until the next call.
+ */
 export function packBlock({ entryWords }: Index, entries: Uint32Array, place: number): Uint8Array {
   const end = entries.length;
   let to = entryWords * HEAD_BYTES;
@@ -30,7 +34,7 @@ export function packBlock({ entryWords }: Index, entries: Uint32Array, place: nu
     packedView.setUint32(column * HEAD_BYTES, least, true);
     packed[column * HEAD_BYTES + 4] = width;
     if (width === 0) continue;
-    // Each value overwrites the unused bytes of the one before.
+    // Each 4-byte write overwrites the unused high bytes of the previous one.
     for (let at = column; at < end; at += entryWords, to += width) {
       packedView.setInt32(to, (entries[at]! - least) | 0, true);
     }
@@ -44,7 +48,10 @@ export function fitsCrc(bytes: Buffer, seed: number): boolean {
   return end > 0 && crc32(bytes.subarray(0, end), seed >>> 0) === bytes.readUInt32LE(end);
 }
 
-/** Reads a block that fits its CRC-32. A search unpacks only the entries that it compares. */
+/**
+ * Decoder for one block of an LSM run, whose CRC-32 the caller has verified. A search decodes only
+ * the entries that it compares.
+ */
 export class Block {
   readonly #index: Index;
   readonly #view: DataView;
@@ -56,7 +63,7 @@ export class Block {
     this.#count = count;
   }
 
-  /** Counts the entries below the key, and with `orEqual` also one that has it. */
+  /** Returns the number of entries whose key is below `key`, or at most `key` if `orEqual`. */
   countBelow(key: Key, orEqual: boolean): number {
     let from = 0;
     let end = this.#count;
@@ -69,7 +76,10 @@ export class Block {
     return from;
   }
 
-  /** Writes entries `from` to `end` into `target`, and gives the place after them. */
+  /**
+   * Decodes the entries `from` up to, but not including, `end` into `target[to]`. Returns the
+   * offset after them.
+   */
   unpack(from: number, end: number, target: Uint32Array, to: number): number {
     const view = this.#view;
     const { entryWords } = this.#index;

@@ -18,7 +18,7 @@ const folder = mkdtempSync(join(tmpdir(), 'evenkeel-runs-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const newFile = (): string => join(mkdtempSync(join(folder, 'books-')), 'unit.sqlite');
 
-/** The reader is open from before the first fold, as in a server. */
+/** Creates empty books whose reader is opened before the first commit, as in a server. */
 function newBooks() {
   const file = newFile();
   prepareFile(file, UNIT, 'c');
@@ -36,7 +36,7 @@ function newBooks() {
   return { file, reader, database, commit };
 }
 
-test('a copy is whole though its source merges runs between its pieces', async () => {
+test('a snapshot is complete although its source compacts runs between chunks', async () => {
   const { file, commit, database, reader } = newBooks();
   for (let i = 0; i < 8; i++) commit(1_300);
   const task = { kind: 'build', file: newFile(), unit: UNIT, clusterId: 'c', own: null } as const;

@@ -11,15 +11,19 @@ import { isZero } from '../../../ledger/u128.ts';
 import { hasOwnId, rowKindOf } from '../../core/books/row.ts';
 
 /**
- * An entry of an index has a value, the timestamp of a row, and perhaps more words. Value and
- * timestamp are its key. Both have their most significant word first, so keys compare word by word.
+ * Name and entry layout of one LSM index. An entry is an indexed value, a transfer row's timestamp,
+ * and an optional payload. Value and timestamp form the key, each with its most significant word
+ * first, so that keys compare word by word.
  */
 export interface Index {
   readonly name: string;
   readonly valueWords: number;
   readonly keyWords: number;
   readonly entryWords: number;
-  /** No two entries begin with the same words of this number. */
+  /**
+   * Number of leading words that must be unique among the entries: the whole key, or only the value
+   * in the index of ids.
+   */
   readonly uniqueWords: number;
 }
 
@@ -31,7 +35,10 @@ function indexOf(name: string, valueWords: number, moreWords = 0): Index {
 }
 
 export const IDS: Index = { ...indexOf('transfer_id', 4), uniqueWords: 4 };
-/** The value is the handle of an account, and its balances follow the key. */
+/**
+ * The LSM index of past balances. The key is an account's handle (index) and a row timestamp, and
+ * the payload is its balances after that row.
+ */
 export const HISTORY: Index = indexOf('history', 1, BALANCES_WORDS);
 export const USER_DATA = {
   128: indexOf('user_data_128', 4),
@@ -40,7 +47,10 @@ export const USER_DATA = {
 } as const;
 export const INDEXES: readonly Index[] = [IDS, HISTORY, ...Object.values(USER_DATA)];
 
-/** `word` is the place of the field in a transfer's record. */
+/**
+ * The 3 indexed user data fields of a transfer, each with its size and its word offset in the
+ * transfer's record.
+ */
 export const USER_DATA_FIELDS = [
   { bits: 128, word: TransferWord.userData128 },
   { bits: 64, word: TransferWord.userData64 },
@@ -56,7 +66,10 @@ export function compare(a: Key, aAt: number, b: Key, bAt: number, words: number)
   return 0;
 }
 
-/** Gives the least key that is greater. Timestamps are below 2^63, so the value stays. */
+/**
+ * Returns the smallest index key greater than `key`. Only the timestamp changes: it is below 2^63,
+ * so it can't overflow into the value.
+ */
 export function keyAfter(key: Key): Uint32Array {
   const next = Uint32Array.from(key);
   next[next.length - 1]! += 1;
@@ -69,7 +82,10 @@ export function timestampOf(index: Index, entries: Uint32Array, at: number): big
   return (BigInt(entries[high]!) << 32n) | BigInt(entries[high + 1]!);
 }
 
-/** Writes the key of the row at `at`, whose value lies at `word` of the row. */
+/**
+ * Writes to `keys[to]` the index key of the transfer row at `rows[at]`: its field at offset `word`,
+ * then its row timestamp.
+ */
 export function putKey(
   { valueWords }: Index,
   rows: Uint32Array,
@@ -83,7 +99,10 @@ export function putKey(
   keys[to + valueWords + 1] = rows[at + TransferRowWord.rowTimestamp]!;
 }
 
-/** Collects the entries of one index. Its memory is used again, for fresh pages are costly. */
+/**
+ * Collects the entries for one index from transfer rows. It reuses its buffer, because fresh memory
+ * pages are costly.
+ */
 class Entries {
   readonly index: Index;
   readonly #word: number;
@@ -119,8 +138,9 @@ const middle = new Entries(USER_DATA[64], userData64);
 const narrow = new Entries(USER_DATA[32], userData32);
 
 /**
- * Gives the entries of the rows for each index, which are valid until the next call. User data has
- * none where it is zero, nor on the far side of a crossing, which queries list in its home unit.
+ * Returns the entries that transfer rows add to the indexes of ids and user data, valid until the
+ * next call. User data is not indexed where it is 0, nor on the credit side of a cross-unit
+ * transfer, which queries find in the debit account's unit.
  */
 export function transferEntries(rows: Uint32Array): [Index, Uint32Array][] {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
@@ -134,7 +154,7 @@ export function transferEntries(rows: Uint32Array): [Index, Uint32Array][] {
   return [ids, wide, middle, narrow].map((entries) => entries.take());
 }
 
-/** Gives the word of a history row for each word of its entry. */
+/** For each word of an entry in the history index, its offset in a HISTORY row. */
 const HISTORY_WORDS = Uint8Array.of(
   HistoryRowWord.handle,
   HistoryRowWord.rowTimestamp + 1,
@@ -158,7 +178,10 @@ export function historyRows(entries: Key): Uint32Array {
   return rows;
 }
 
-/** Turns an entry of IDS into an id and a timestamp with their lowest words first, or back. */
+/**
+ * Converts the id index entry at `at`, in place, between key order (most significant word first)
+ * and the little-endian words of id and timestamp. It is its own inverse.
+ */
 export function swapOrder(entries: Uint32Array, at: number): void {
   entries.subarray(at, at + IDS.valueWords).reverse();
   entries.subarray(at + IDS.valueWords, at + IDS.keyWords).reverse();

@@ -6,33 +6,51 @@ import { tableOf } from '../file/checksums/tables.ts';
 import { type Key, keyAfter } from './entries.ts';
 
 /**
- * A run has entries of one index in the order of their keys. Of two entries with the same value,
- * the older one is never in the later run.
+ * A sorted run of an LSM index: entries in key order. Runs are listed by age, so of two entries
+ * with the same value, the older is never in the later run.
  */
 export interface Run {
   readonly number: number;
   count: number;
+  /** The run's smallest key. Empty while it has no entries. */
   first: number[];
+  /** The run's greatest key so far. Empty while it has no entries. */
   last: number[];
-  /** These are the high words of the least and the greatest timestamp. */
+  /**
+   * Lower bound of the entries' timestamps, as their high 32 bits. A search skips runs outside its
+   * time range.
+   */
   since: number;
+  /** Upper bound of the entries' timestamps, as their high 32 bits. */
   until: number;
-  /** While these are being merged into the run, they have its entries after `last`. */
+  /**
+   * The runs being compacted into this run, which still hold the entries after `last`. Empty once
+   * the compaction is done.
+   */
   inputs: Run[];
-  /** The run leaves out what is archived behind the base with this epoch. */
+  /**
+   * Epoch of the archive horizon whose archived entries this run leaves out. Undefined unless
+   * archiving created the run.
+   */
   pruned?: number;
-  /** While a run is being pruned, its one input has the entries after this key instead. */
+  /**
+   * While archiving rewrites the run's single input, the last key processed. The input holds the
+   * entries after it, instead of those after `last`.
+   */
   through?: number[] | undefined;
 }
 
-/** The list has the runs of each index by its name, oldest first. */
+/** The manifest of the LSM indexes: the sorted runs of each index by its name, oldest first. */
 export interface RunList {
-  /** No number is given to a run or a block twice. */
+  /** The next unused number for a run or a block. Numbers are never reused. */
   nextNumber: number;
   readonly runs: Record<string, Run[]>;
 }
 
-/** A span is the part of a run that has not been merged into another: its keys from `start` on. */
+/**
+ * The live part of a sorted run: its keys from `start` through `last`. Any keys before `start` have
+ * been compacted into another run.
+ */
 export interface Span {
   readonly run: Run;
   readonly start: Uint32Array;
@@ -51,13 +69,16 @@ export function readList(database: Database): RunList {
   return JSON.parse(list) as RunList;
 }
 
-/** SQLite writes no page if the row stays as it is. */
+/** Stores the manifest of the LSM indexes. SQLite writes no page if it is unchanged. */
 export function writeList(database: Database, list: RunList, transferCount: number): void {
   const text = JSON.stringify(list);
   tableOf(database, 'run_list').put(1, transferCount, text, crc32(text));
 }
 
-/** Gives the spans that have all entries of these runs. For each value they are in time order. */
+/**
+ * Returns the live key ranges of these runs and of their compaction inputs, which together contain
+ * every entry once. For any one value, they are in time order.
+ */
 export function spansOf(runs: readonly Run[]): Span[] {
   return runs.flatMap((run) => [
     ...(run.count > 0 ? [spanOf(run, run.first)] : []),

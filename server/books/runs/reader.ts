@@ -7,23 +7,31 @@ import { type Fence, hashOf } from './segment.ts';
 import { SegmentCache } from './segment-cache.ts';
 import { RunStore } from './store.ts';
 
-/** A unit's reader keeps segments up to this size, which is enough for 12 million entries. */
+/**
+ * Size of a reader's cache of segments (fence pointers and Bloom filters), enough for 12 million
+ * index entries.
+ */
 const SEGMENT_CACHE_BYTES = 16 << 20;
 const NO_SPANS: readonly Span[] = [];
-/** All timestamps are lower. */
+/** Exclusive upper bound of all timestamps. */
 const TIME_END = 2n ** 63n;
 
-/** The search is for entries of one value, with keys from `low` through `high`. */
+/**
+ * A search in an LSM index for the entries of one value, with keys (value and timestamp) from `low`
+ * through `high`.
+ */
 export interface Search {
   readonly low: Uint32Array;
   readonly high: Uint32Array;
-  /** So many entries are passed over first. */
+  /** Number of matching entries to skip before the first result. Defaults to 0. */
   readonly skip?: number;
   readonly limit: number;
   readonly reversed: boolean;
 }
 
-/** Timestamps must not be above 2^63. */
+/**
+ * Builds an index key from a value (most significant word first) and a timestamp of at most 2^63.
+ */
 export function keyOf(value: Key, timestamp: bigint): Uint32Array {
   const key = new Uint32Array(value.length + 2);
   for (let word = 0; word < value.length; word++) key[word] = value[word]!;
@@ -33,19 +41,21 @@ export function keyOf(value: Key, timestamp: bigint): Uint32Array {
 }
 
 /**
- * Finds entries in the sorted runs of all indexes. Merges delete what they have read, so all other
- * methods must be called within `reading`.
+ * Finds entries in the LSM indexes. Call all other methods inside `reading`, because compaction
+ * deletes blocks between transactions.
  */
 export class RunReader {
   readonly #database: Database;
-  /** The spans are those of the list with this checksum. */
+  /**
+   * Merkle checksum of the run list from which `#spans` was built, or null before the first read.
+   */
   #listChecksum: number | null = null;
   #spans = new Map<Index, Span[]>();
-  /** The search under way has yet to pass over so many entries. */
+  /** Number of entries that the current search still has to skip. */
   #skip = 0;
   readonly #store: RunStore;
   readonly #cache: SegmentCache;
-  /** Keys that are asked for together often lie together. */
+  /** Cache of the block read last. Keys that are requested together are often in one block. */
   #lastBlock: { readonly place: number; readonly block: Block } | null = null;
 
   constructor(database: Database) {
@@ -54,7 +64,7 @@ export class RunReader {
     this.#cache = new SegmentCache(this.#store, SEGMENT_CACHE_BYTES);
   }
 
-  /** Runs `read` on one state of the file. */
+  /** Runs `read` in one transaction, after reloading the list of runs if it has changed. */
   reading<T>(read: () => T): T {
     return tablesOf(this.#database).atomically(() => {
       const { checksum } = tableOf(this.#database, 'run_list');
@@ -68,7 +78,7 @@ export class RunReader {
     return this.#spans.get(index) ?? NO_SPANS;
   }
 
-  /** Gives the entries that are found, oldest first unless the search is reversed. */
+  /** Returns the index entries that match `search`, oldest first unless it is reversed. */
   find(index: Index, search: Search): Uint32Array[] {
     const { low, high, limit, reversed } = search;
     const { keyWords, valueWords } = index;
@@ -89,8 +99,9 @@ export class RunReader {
   }
 
   /**
-   * Gives the next entries from the key `start` on, sorted: about `count` of them, and at least one
-   * if there is any. Entries may be left out unless their timestamps are from `since` to `until`.
+   * Returns the next entries of an index from the key `start` on, sorted across all runs: about
+   * `count`, and at least 1 if any exists. Entries with timestamps outside `since` to `until` may
+   * be left out.
    */
   from(index: Index, start: Uint32Array, count: number, since = 0n, until = TIME_END): Uint32Array {
     const spans = this.spans(index)
@@ -98,7 +109,8 @@ export class RunReader {
       .map((span) =>
         compare(span.start, 0, start, 0, index.keyWords) < 0 ? { ...span, start } : span,
       );
-    // A large run spans years, and a copy of books asks it for one short period after another.
+    // Skip blocks outside the time range: a large run spans years, and a snapshot reads it for one
+    // short period after another.
     const next = (key: Uint32Array): Uint32Array => {
       const timestamp = timestampOf(index, key, 0);
       if (timestamp >= since && timestamp < until) return keyAfter(key);

@@ -140,7 +140,7 @@ test('merges leave the blocks of ascending ids as they are, beside a random one 
   expect(readList(database).nextNumber).toBeLessThan((1.25 * 12 * 2_048) / BLOCK_ENTRIES);
 });
 
-test('a full cache of segments gives up those of large runs for those of small ones', () => {
+test('a full segment cache evicts segments of large runs for those of small ones', () => {
   const { database, add, runs } = indexOf(INDEX, (n) => [scatter(n), n]);
   add(10_000);
   add(3_000);
@@ -204,7 +204,7 @@ test.each([
   ['DELETE FROM run_list', /run_list: it has 0 rows/],
   ["UPDATE run_list SET list = json_remove(list, '$.runs.transfer_id[0]')", /run_list: .* CRC/],
   ['UPDATE run_list SET transfer_count = 6000', /run_list: .* another commit/],
-])('no id is taken for new after %s', (damage, message) => {
+])('no stored id is reported as unused after %s', (damage, message) => {
   const { database, reader, all, add } = indexOf(IDS, (n) => [scatter(n), 0, 0, n]);
   add(6_000);
   add(10);

@@ -3,7 +3,10 @@ import type { Run } from './list.ts';
 import type { Segment } from './segment.ts';
 import type { RunStore } from './store.ts';
 
-/** The segments ascend. `tops` has the first word of each one's last key, for a quick search. */
+/**
+ * The cached segments of one run, in key order. `tops` has the first word of each segment's last
+ * key, to speed up the binary search.
+ */
 interface Kept {
   run: Run;
   readonly segments: Segment[];
@@ -11,8 +14,9 @@ interface Kept {
 }
 
 /**
- * Keeps the segments that were read, up to a size, so that most runs are ruled out without SQLite. Segments never
- * change. Those of small runs save the most reads for their size, so large runs give way to them.
+ * Size-limited cache of the LSM runs' immutable segments (fence pointers and Bloom filters), so
+ * that a lookup rules out most runs without SQLite. Segments of the largest runs are evicted first,
+ * because those of small runs save the most reads per byte.
  */
 export class SegmentCache {
   readonly #store: RunStore;
@@ -25,7 +29,10 @@ export class SegmentCache {
     this.#store = store;
   }
 
-  /** The key must not be beyond the run's last one. */
+  /**
+   * Returns the segment that contains the run's first entry at or after `key`, from the cache if
+   * possible. `key` must not be beyond the run's last key.
+   */
   segment(index: Index, run: Run, key: Uint32Array): Segment {
     const kept = this.#runs.get(run.number) ?? this.#add(run);
     const at = reaching(index, kept, key);
@@ -38,7 +45,7 @@ export class SegmentCache {
     return segment;
   }
 
-  /** Forgets all other runs. */
+  /** Evicts the segments of all runs except `runs`. */
   keepOnly(runs: readonly Run[]): void {
     const current = new Map(runs.map((run) => [run.number, run]));
     for (const [number, kept] of this.#runs) {

@@ -1,16 +1,22 @@
 import { crc32 } from 'node:zlib';
 import { compare, type Index, type Key } from './entries.ts';
 
-/** Two segments fill a page. */
+/**
+ * Maximum number of blocks that one segment (a group of fence pointers) describes, chosen so that 2
+ * segments fill a page.
+ */
 export const SEGMENT_BLOCKS = 20;
-/** A full block has 8 bits for each entry, so its filter passes about one absent value in 40. */
+/**
+ * Size of a block's Bloom filter in words. A full block gets 8 bits per entry, for about 1 false
+ * positive in 40.
+ */
 const FILTER_WORDS = 32;
 const FILTER_PROBES = 4;
 const PROBE_FACTOR = 0x9e37_79b1;
 
 /**
- * A fence describes a block: its last key, its first key, its place (two words), its number of
- * entries, and a Bloom filter of its values.
+ * Returns the size in words of a fence, which describes one block of an LSM run: its last key,
+ * first key, number (`place`, 2 words), entry count, and a Bloom filter of its values.
  */
 export function fenceWords({ keyWords }: Index): number {
   return 2 * keyWords + 3 + FILTER_WORDS;
@@ -36,7 +42,10 @@ export function fenceOf(index: Index, entries: Uint32Array, place: number): Fenc
   return new Fence(index, words, 0);
 }
 
-/** Hashes the value of an entry. Stored filters rest on this, so it must never change. */
+/**
+ * Hashes the indexed value of the entry at `at` for the Bloom filters. Stored filters depend on it,
+ * so it must never change.
+ */
 export function hashOf({ valueWords }: Index, entries: Uint32Array, at: number): number {
   let hash = 0;
   for (let i = 0; i < valueWords; i++) {
@@ -46,10 +55,14 @@ export function hashOf({ valueWords }: Index, entries: Uint32Array, at: number):
   return Math.imul(hash, 0xc2b2_ae35);
 }
 
+/**
+ * A fence pointer: the key range, number, entry count and Bloom filter of one block of an LSM run.
+ */
 export class Fence {
   readonly words: Uint32Array;
-  /** The last and the first key of the block lie here in `words`. */
+  /** Offset in `words` of the block's last key, which is also where the fence starts. */
   readonly lastAt: number;
+  /** Offset in `words` of the block's first key. */
   readonly firstAt: number;
   readonly #placeAt: number;
 
@@ -87,9 +100,9 @@ export class Fence {
 }
 
 /**
- * A segment has the last key of the segment before it in its run (zeros for the first), the fences
- * of its blocks, and a CRC-32 that starts from the run's number. So it tells which keys it answers
- * for, and a lost segment shows.
+ * Encodes a segment of an LSM run: `before` (the previous segment's last key, or zeros for the
+ * first), the fence pointers of its blocks, and a CRC-32 seeded with the run's number. A segment
+ * thus states which keys it covers, so a lost one is detected.
  */
 export function packSegment(
   index: Index,
@@ -107,6 +120,7 @@ export function packSegment(
   return words;
 }
 
+/** A stored group of fence pointers for consecutive blocks of one LSM run. */
 export class Segment {
   readonly words: Uint32Array;
   readonly count: number;
@@ -128,7 +142,7 @@ export class Segment {
     return this.words.subarray(this.lastAt, this.lastAt + this.#index.keyWords);
   }
 
-  /** True if the run's first entry at or after the key is in this segment. */
+  /** Whether this segment contains the run's first entry at or after `key`. */
   answersFor(key: Key): boolean {
     const { words } = this;
     const { keyWords } = this.#index;
@@ -141,7 +155,10 @@ export class Segment {
     return new Fence(index, this.words, index.keyWords + block * fenceWords(index));
   }
 
-  /** Gives the number of the first block that ends at the key or later. */
+  /**
+   * Returns the index of the first block whose last key is at or after `key`, or `count` if there
+   * is none.
+   */
   reaching(key: Key): number {
     const { keyWords } = this.#index;
     const each = fenceWords(this.#index);

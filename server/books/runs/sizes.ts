@@ -2,31 +2,43 @@ import { BLOCK_ENTRIES } from './block.ts';
 import { SEGMENT_BLOCKS } from './segment.ts';
 
 /**
- * Says in which portions the books are written. Readers depend on none of these. The simulator makes
- * them small, so that a few hundred rows need merges and pruning of many steps.
+ * Tuning parameters for writing a unit's SQLite file: LSM block sizes, compaction and archiving
+ * steps. Readers don't depend on them. The simulator makes them small, so that a few hundred rows
+ * cause multi-step compaction and pruning.
  */
 export interface WriteSizes {
-  /** A block of a sorted run has up to so many entries, and never more than BLOCK_ENTRIES. */
+  /** Maximum number of entries in a block of an LSM run. At most BLOCK_ENTRIES. */
   readonly blockEntries: number;
   readonly segmentBlocks: number;
-  /** So many runs of a level are merged into one. A level's runs are as many times larger. */
+  /**
+   * Fan-in of LSM compaction: the number of runs of one level that are merged into one. It is also
+   * the size ratio between levels.
+   */
   readonly mergedRuns: number;
-  /** All runs that are smaller than `mergedRuns` times this are of the lowest level. */
+  /**
+   * Base size of the LSM levels: a run with fewer than `mergedRuns` times this number of entries is
+   * in level 0.
+   */
   readonly levelEntriesMin: number;
   /**
-   * Each merge goes on by so many entries for each that is added. With 2 it is done before its level
-   * has enough runs for the next. This also bounds the work of a commit.
+   * Number of entries by which each LSM compaction advances per entry added, which bounds the work
+   * of a commit. With 2, a compaction ends before its level has enough runs for the next.
    */
   readonly mergePace: number;
+  /** Minimum number of blocks that one step of an LSM compaction processes. */
   readonly sliceBlocksMin: number;
-  /** A step of pruning looks at so many rows of a table, or blocks of transfers. */
+  /** Number of table rows that one step of archive pruning examines. */
   readonly pruneRows: number;
+  /** Number of blocks of transfers that one step of archive pruning examines. */
   readonly pruneBlocks: number;
-  /** A snapshot's transfers are inserted in groups of this size, each of which makes a sorted run. */
+  /**
+   * Number of transfers from a snapshot that are buffered and inserted together. Each group becomes
+   * one LSM run.
+   */
   readonly snapshotRows: number;
 }
 
-/** With these a step of pruning takes some milliseconds. */
+/** The sizes that servers use. With them, one step of archive pruning takes some milliseconds. */
 export const WRITE_SIZES: WriteSizes = {
   blockEntries: BLOCK_ENTRIES,
   segmentBlocks: SEGMENT_BLOCKS,

@@ -1,15 +1,15 @@
 import { compare, type Index } from './entries.ts';
 
-/** So few entries are sorted by insertion. */
+/** Largest bucket, in entries, for which the radix sort uses insertion sort. */
 const FEW = 12;
 const DIGIT_BITS_MAX = 16;
 
 let spare = new Uint32Array(0);
 
 /**
- * Gives the entries in the order of their keys. This is a radix sort that begins with the highest
- * bits in which keys differ, so one pass nearly sorts random keys, and ascending ones need none.
- * It overwrites the given entries, and those that it gives are valid until the next call.
+ * Returns index entries sorted by key. It is an MSD radix sort that starts at the highest bits in
+ * which the keys differ, so one pass nearly sorts random keys, and sorted input needs none. It
+ * overwrites `entries`, and the result is valid until the next call.
  */
 export function sortEntries(index: Index, entries: Uint32Array): Uint32Array {
   if (ascends(index, entries, 0, entries.length)) return entries;
@@ -28,8 +28,8 @@ function ascends(index: Index, entries: Uint32Array, from: number, end: number):
 }
 
 /**
- * Sorts a part of `source` into the same part of `target`, and overwrites it in `source`. Its keys
- * are not all equal, but their words before `firstWord` are.
+ * Radix-sorts the words `from` to `end` of `source` into the same range of `target`, using `source`
+ * as scratch space. The keys must agree before `firstWord`, but must not all be equal.
  */
 function distribute(
   index: Index,

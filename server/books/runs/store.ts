@@ -9,29 +9,32 @@ import type { Run, Span } from './list.ts';
 import { type Fence, Segment } from './segment.ts';
 import { sortEntries } from './sort.ts';
 
-/** A slice has the blocks of several spans with keys from some start through `last`. */
+/**
+ * One step of a k-way merge of LSM runs: the blocks, from all inputs, that have keys from the
+ * current position through `last`.
+ */
 export interface Slice {
-  /** These end within the slice, in the order of their last keys. */
+  /** The blocks whose last key is at most `last`, ordered by their last keys. */
   readonly ending: Part[];
-  /** These go on after it. */
+  /** The blocks that start at or before the key `last` and continue beyond it. */
   readonly crossing: Part[];
   readonly last: Uint32Array;
-  /** No entry follows. */
+  /** Whether this is the final slice: no input has entries after `last`. */
   readonly isLast: boolean;
 }
 
-/** The entries of the block count from `start` on. */
+/** A reference to a block of an LSM run. Only its entries with keys from `start` on count. */
 export interface Part {
   readonly fence: Fence;
   readonly start: Uint32Array;
 }
 
-/** Gives the least key that is wanted after this one. Blocks in between are not read. */
+/** Returns the smallest key that a scan wants after `key`. Blocks in between are skipped unread. */
 export type NextKey = (key: Uint32Array) => Uint32Array;
 
 /**
- * Reads segments and blocks. Whatever the list or a segment names must be there and fit its CRC-32,
- * or this throws `BooksDamage`. The caller must be in the transaction in which it read the list.
+ * Reads the segments and blocks of LSM runs. Throws `BooksDamage` if one is missing or fails its
+ * CRC-32. Use it in the transaction in which the list of runs was read.
  */
 export class RunStore {
   readonly #file: string;
@@ -44,7 +47,10 @@ export class RunStore {
     this.#blocks = tableOf(database, 'run_block');
   }
 
-  /** The key must not be beyond the run's last one. */
+  /**
+   * Reads the segment that contains the run's first entry at or after `key`. `key` must not be
+   * beyond the run's last key.
+   */
   segment(index: Index, { number }: Run, key: Key): Segment {
     const [row] = this.#segments.rows({ start: [number, keyBytes(key)], limit: 1 });
     const bytes = Number(row?.[0]) === number ? row![2] : undefined;
@@ -82,7 +88,10 @@ export class RunStore {
     }
   }
 
-  /** Gives the first slice of the spans, in which so many blocks end, or null if they are empty. */
+  /**
+   * Returns the first step of a k-way merge of `spans`: the key range in which up to `blocks`
+   * blocks end. Returns null if the spans are empty.
+   */
   slice(index: Index, spans: readonly Span[], blocks: number, next?: NextKey): Slice | null {
     const { keyWords } = index;
     const sources = spans.map((span) => this.parts(index, span, next));
@@ -104,7 +113,10 @@ export class RunStore {
     return { ending, crossing, last, isLast: left.length === 0 };
   }
 
-  /** Gives the entries of these parts through the key `last`, sorted, as `sortEntries` does. */
+  /**
+   * Returns the entries of these blocks with keys through `last`, sorted. The result may be
+   * overwritten by the next `sortEntries`.
+   */
   entries(index: Index, parts: readonly Part[], last: Key): Uint32Array {
     const count = parts.reduce((sum, { fence }) => sum + fence.count, 0);
     const entries = new Uint32Array(count * index.entryWords);
@@ -122,7 +134,7 @@ function endsBefore({ keyWords }: Index, { fence: a }: Part, { fence: b }: Part)
   return compare(a.words, a.lastAt, b.words, b.lastAt, keyWords) < 0;
 }
 
-/** Gives a key in the form in which SQLite compares it. */
+/** Returns an index key as big-endian bytes, the form in which SQLite compares it. */
 export function keyBytes(key: Key): Buffer {
   const bytes = Buffer.allocUnsafe(key.length * 4);
   for (let word = 0; word < key.length; word++) bytes.writeUInt32BE(key[word]!, word * 4);

@@ -1,9 +1,9 @@
 import { HISTORY, type Index, transferEntries } from './entries.ts';
 
 /**
- * Compares the indexes of transfers with their rows, without looking any entry up: the hashes of the
- * entries that the rows should have are added up, and those of the entries that are there are taken
- * off again. Two sums of 32 bits must come to 0.
+ * Compares the indexes of transfers with the transfer rows without lookups, by a multiset hash. It
+ * adds the hashes of the entries that the rows should have, and subtracts those of the stored
+ * entries. Both 32-bit sums must end at 0.
  */
 export class EntrySums {
   readonly #sums = new Map<Index, Int32Array>();
@@ -13,9 +13,12 @@ export class EntrySums {
       this.#add(index, entries, 1, 0n, 2n ** 63n);
   }
 
-  /** Only entries of rows later than `after`, and not later than `upTo`, count. */
+  /**
+   * Subtracts the hashes of stored index entries. Only entries with timestamps in (`after`, `upTo`]
+   * count.
+   */
   takeEntries(index: Index, entries: Uint32Array, after: bigint, upTo: bigint): void {
-    // The history does not follow from single rows, and is part of the books' `rowSum`.
+    // The history can't be derived from single rows. `rowSum` in the table `meta` covers it.
     if (index !== HISTORY) this.#add(index, entries, -1, after < 0n ? 0n : after, upTo);
   }
 

@@ -13,14 +13,17 @@ import { WRITE_SIZES, type WriteSizes } from './sizes.ts';
 import { sortEntries } from './sort.ts';
 import { keyBytes, type Part, RunStore, type Slice } from './store.ts';
 
-/** New entries are compared with so many blocks of each run. Merges compare all others. */
+/**
+ * Maximum number of blocks per run that are searched for duplicates of new entries. Compaction
+ * finds any others later.
+ */
 const CHECKED_BLOCKS = 8;
 const WORD_MAX = 0xffff_ffff;
 
 /**
- * Adds entries to the indexes as sorted runs, and merges runs in slices. Its whole state is in the
- * file, so a merge goes on after a crash. Call `save` before each commit, and take a new one after a
- * rollback.
+ * Writes the size-tiered LSM indexes: it appends new entries as a sorted run, and advances
+ * compactions incrementally. All its state is stored in the file, so a compaction resumes after a
+ * crash. Call `save` before each commit, and create a new writer after a rollback.
  */
 export class RunWriter {
   readonly #database: Database;
@@ -31,7 +34,9 @@ export class RunWriter {
   readonly #blocks: Table;
   readonly #segments: Table;
 
-  /** Runs with a number below `heldBelow` are not merged. */
+  /**
+   * Runs numbered below `heldBelow` are exempt from compaction, because a snapshot is reading them.
+   */
   constructor(database: Database, sizes: WriteSizes = WRITE_SIZES, heldBelow = 0) {
     this.#heldBelow = heldBelow;
     this.#sizes = sizes;
@@ -42,7 +47,10 @@ export class RunWriter {
     this.#segments = tableOf(database, 'run_segment');
   }
 
-  /** The entries must be newer than all with the same value in the index. They are used up. */
+  /**
+   * Adds entries to an index as a new run, and advances its compactions. They must be newer than
+   * all stored entries with the same value. `entries` may be overwritten.
+   */
   add(index: Index, entries: Uint32Array): void {
     if (entries.length === 0) return;
     invariant(entries.length % index.entryWords === 0, 'the last entry is not whole');
@@ -50,7 +58,7 @@ export class RunWriter {
     const added = this.#newRun(WORD_MAX, 0, []);
     widenTimes(index, added, entries);
     const sorted = sortEntries(index, entries);
-    // An entry of user data can come twice only with its row, whose timestamp is checked.
+    // A duplicate user data entry would need a duplicate row, whose timestamp is checked on insert.
     if (index === IDS || index === HISTORY) this.assertNew(index, sorted);
     this.#extend(index, added, this.#writeBlocks(index, sorted));
     invariant(added.count * index.entryWords === entries.length, 'a new run lacks entries');
@@ -64,8 +72,8 @@ export class RunWriter {
   }
 
   /**
-   * Gives a function that appends sorted entries to one new run. They must be older than all that
-   * the index has with the same value.
+   * Returns a function that appends sorted entries to a new run, which becomes the index's oldest.
+   * They must be older than all stored entries with the same value.
    */
   beginOldest(index: Index): (sorted: Uint32Array) => void {
     const run = this.#newRun(WORD_MAX, 0, []);
@@ -78,8 +86,9 @@ export class RunWriter {
   }
 
   /**
-   * Writes one more slice of a run that reaches behind the horizon anew, with the entries that stay.
-   * Gives false if no such run is left.
+   * Does one step of removing archived entries from an index: it rewrites part of a run that
+   * reaches before the archive horizon, keeping the entries for which `stays` is true. Returns
+   * false if no such run is left.
    */
   prune(
     index: Index,
@@ -119,7 +128,10 @@ export class RunWriter {
     if (isLast) run.inputs = [];
   }
 
-  /** Throws if it finds one of the entries in the index. It may overwrite them. */
+  /**
+   * Spot-checks that the entries are not yet in the index, and throws if it finds one. `entries`
+   * may be overwritten.
+   */
   assertNew(index: Index, entries: Uint32Array): void {
     const { entryWords, keyWords, uniqueWords } = index;
     const sorted = sortEntries(index, entries);
@@ -163,8 +175,9 @@ export class RunWriter {
   }
 
   /**
-   * Only neighbours are merged, which keeps the runs in time order. So that no small run is left
-   * between larger ones, a run is at least of the level of those after it.
+   * Starts a compaction wherever `mergedRuns` adjacent runs are of one level. Merging only
+   * neighbours keeps runs in time order. A run counts as at least the level of those after it, so
+   * that no small run is stranded between larger ones.
    */
   #beginMerges(runs: Run[]): void {
     for (let at = runs.length - 1, level = 0, count = 0; at >= 0; at--) {
@@ -181,11 +194,14 @@ export class RunWriter {
     }
   }
 
-  /** Moves the next slice of the inputs into the run. */
+  /**
+   * Does one step of a compaction: moves about `blocks` blocks of entries from the run's inputs
+   * into the run.
+   */
   #merge(index: Index, run: Run, blocks: number): void {
     const next = this.#store.slice(index, inputSpans(run), blocks)!;
     const { kept, entries } = this.#take(index, next);
-    // What is deleted first gives its pages to what is written, so that each is written once.
+    // Delete first, so that the new blocks reuse the freed pages and each page is written once.
     const keeps = new Set(kept);
     const places = next.ending.filter((part) => !keeps.has(part)).map(({ fence }) => fence.place);
     for (const place of places.sort((a, b) => a - b)) this.#drop(place);
@@ -213,8 +229,9 @@ export class RunWriter {
   }
 
   /**
-   * A block stays as it is if no other entry lies in its range, so ascending keys are written once.
-   * Gives those blocks, and the entries of all others.
+   * Splits a compaction step into the blocks that can be reused unchanged, because no other entry
+   * is in their key range, and the sorted entries of all other blocks. Ascending keys are thus
+   * written only once.
    */
   #take(index: Index, { ending, crossing, last }: Slice): { kept: Part[]; entries: Uint32Array } {
     const { keyWords } = index;
@@ -231,7 +248,7 @@ export class RunWriter {
       kept.push(part);
     }
     if (kept.length < ending.length / 2) kept = [];
-    // The blocks in `kept` don't overlap, so the second round drops none of them.
+    // The blocks in `kept` don't overlap, so the second iteration drops none.
     for (;;) {
       const keeps = new Set(kept);
       const others = [...ending.filter((part) => !keeps.has(part)), ...crossing];
@@ -260,7 +277,7 @@ export class RunWriter {
     });
   }
 
-  /** Appends these blocks to the run. */
+  /** Appends stored blocks to a run, by writing segments with their fence pointers. */
   #extend(index: Index, run: Run, fences: readonly Fence[]): void {
     const { keyWords } = index;
     let last: Uint32Array = Uint32Array.from(run.last);
@@ -294,7 +311,10 @@ function widenTimes({ valueWords, entryWords }: Index, run: Run, entries: Uint32
   [run.since, run.until] = [since, until];
 }
 
-/** Neighbours differ in their last words soonest. */
+/**
+ * Whether two entries are duplicates. It compares from the last word, where sorted neighbours are
+ * most likely to differ.
+ */
 function isSame(index: Index, a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
   for (let word = index.uniqueWords - 1; word >= 0; word--) {
     if (a[aAt + word] !== b[bAt + word]) return false;
@@ -309,7 +329,10 @@ function levelOf({ count, inputs }: Run, { levelEntriesMin, mergedRuns }: WriteS
   return level;
 }
 
-/** Gives the place of the first of the sorted entries whose first `words` are not below the key's. */
+/**
+ * Returns the word offset of the first sorted entry that is not below the key at `key[at]`,
+ * comparing `words` words (a lower bound).
+ */
 function placeOf(
   { entryWords }: Index,
   entries: Uint32Array,

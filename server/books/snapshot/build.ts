@@ -6,21 +6,28 @@ import { errorOf, SnapshotThread } from './thread.ts';
 
 export interface BuildPlan {
   readonly task: SnapshotTask & { readonly kind: 'build' };
-  /** Resolves when the last build has closed the file. */
+  /**
+   * Resolves when the previous build has closed the snapshot file, so that this build may open it.
+   */
   readonly free: Promise<void>;
-  /** Puts the finished file in force. */
+  /** Makes the finished snapshot file the unit's current file. */
   install(done: (error: Error | null) => void): void;
 }
 
-/** Builds a new generation of the books in a thread of its own. */
+/**
+ * Writes a received snapshot into a new SQLite file (generation) for the unit, in a worker thread.
+ */
 export class SqliteBuild implements BooksBuild {
-  /** SQLite keeps new pages in memory for a while, so chunks count as they come. */
+  /**
+   * Estimated size of the new file. Chunks are counted as they arrive, because SQLite keeps new
+   * pages in memory for a while.
+   */
   bytes = 0;
   readonly #plan: BuildPlan;
-  /** The thread is null before `open`. */
+  /** The worker thread that writes the file, or null before `open`. */
   #thread: SnapshotThread | null = null;
   #isOver = false;
-  /** Resolves once nobody has the file open, after `pause` or `abandon`. */
+  /** After `pause` or `abandon`, resolves once no thread has the file open. */
   closed: Promise<void>;
 
   constructor(plan: BuildPlan) {
@@ -39,7 +46,7 @@ export class SqliteBuild implements BooksBuild {
   add(chunk: BooksChunk, done: (error: Error | null) => void): void {
     const { table, rows } = chunk;
     this.bytes += rows.byteLength;
-    // A whole buffer moves to the thread, so a part of a buffer is copied first.
+    // Only a whole buffer can be transferred to the thread, so copy a partial view first.
     const whole = rows.byteLength === rows.buffer.byteLength ? rows : rows.slice();
     const buffer = whole.buffer as ArrayBuffer;
     this.#open.ask({ kind: 'add', chunk: { table, rows: whole } }, [buffer], ({ error }) =>

@@ -28,7 +28,7 @@ function corruptionOf(file: string, onPause = () => {}) {
   }
 }
 
-test('sound books pass while they are written and merged, and no pause holds up their WAL', () => {
+test('intact books pass during writes and compaction, and no pause blocks their checkpoints', () => {
   const books = madeBooks();
   let pauses = 0;
   const onPause = () => {

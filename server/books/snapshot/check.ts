@@ -23,16 +23,18 @@ const NO_ROWS = {
 };
 
 /**
- * Compares all tables and indexes with their checksum trees. It then reads the books as a snapshot
- * does, checks them as its receiver would, and compares the sorted runs with the rows.
- * Unlike `verify-books` it holds no state of the file for
- * long, so it may take days while the books are written. Each step yields whether a pause may follow.
+ * The background corruption check of a unit's SQLite file. It verifies all tables against their
+ * Merkle trees, reads a snapshot and checks its sums as a receiver would, and compares the LSM
+ * indexes with the rows.
+ * Unlike `verify-books`, it holds no long transaction, so it may run for days while the file is
+ * written. Each step yields whether the caller may pause, which is false while a transaction is
+ * open.
  */
 export function* checkBooks(path: string, partRows: number): Generator<boolean> {
   const file = new CheckedFile(path);
   try {
     for (const [name, sql] of objectsOf(file.database)) {
-      // What an operator has added does no harm.
+      // Objects that an operator has added are harmless.
       if ((modelObjects().get(name) ?? sql) !== sql)
         throw file.damage('sqlite_schema', `${name} has changed`);
     }
@@ -44,7 +46,7 @@ export function* checkBooks(path: string, partRows: number): Generator<boolean> 
   }
 }
 
-/** The index of the accounts' ids is checked against the tree of their rows. */
+/** Checks that SQLite's index of account ids, which has no Merkle tree, finds every account. */
 function* checkAccountIds(file: CheckedFile): Generator<boolean> {
   const tables = tablesOf(file.database);
   for (const rows of tables.get('account_row').pages<[bigint, Buffer]>()) {
@@ -69,7 +71,10 @@ function* checkSums(file: CheckedFile, partRows: number): Generator<boolean> {
   }
 }
 
-/** Gives the timestamp of the last row. */
+/**
+ * Reads the file as a snapshot, checks its counts and sums, and adds its transfer rows to `sums`.
+ * Returns the last row's timestamp.
+ */
 function* checkRows(path: string, partRows: number, sums: EntrySums): Generator<boolean, bigint> {
   const totals = new SnapshotTotals(NO_ROWS);
   for (let have = null; ; ) {
@@ -100,7 +105,7 @@ function* checkIndexes(
   const { database } = file;
   const runs = new RunReader(database);
   for (const index of INDEXES) {
-    // Ascending ids that are booked meanwhile must not keep the check going.
+    // Fix the end of the scan now, or newly booked ascending ids would keep it going.
     const spans = file.reading('run_list', () => runs.reading(() => runs.spans(index)));
     const isLeft = (key: Uint32Array): boolean =>
       spans.some(({ last }) => compare(key, 0, last, 0, index.keyWords) <= 0);

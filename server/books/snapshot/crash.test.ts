@@ -70,7 +70,7 @@ async function copyUntilKilled(parts: number): Promise<number> {
   return kept;
 }
 
-test('kill -9 while books are copied leaves every part that was there, and the copy that goes on from them is sound', async () => {
+test('kill -9 during a snapshot keeps every committed part, and the resumed snapshot is intact', async () => {
   await fill(open('source'));
   await close();
   let rows = 0;
@@ -89,7 +89,7 @@ test('kill -9 while books are copied leaves every part that was there, and the c
   expect(verifyBooks(file, () => {})).toMatchObject({ rows: TRANSFERS, difference: null });
 });
 
-test('what is left of a copy of another cluster is refused', async () => {
+test('a partial snapshot from another cluster is refused', async () => {
   for (const clusterId of ['another', CLUSTER]) await openBuild(open(clusterId, clusterId));
   await close();
   const half = `unit-${UNIT}.generation-01.sqlite`;

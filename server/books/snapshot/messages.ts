@@ -5,7 +5,10 @@ import type {
   SnapshotForm,
 } from '../../core/books/snapshot.ts';
 
-/** Tells a thread which copy to make or to read. `file` is the one file that the thread opens. */
+/**
+ * The job of a snapshot worker thread: read a snapshot, build a file from one, check for
+ * corruption, or compute an archive base. `file` is the SQLite file that it works on.
+ */
 export type SnapshotTask =
   | {
       readonly kind: 'read';
@@ -14,24 +17,38 @@ export type SnapshotTask =
       readonly partRows: number | null;
       readonly form: SnapshotForm;
     }
-  /** Gives an empty chunk after some steps of `checkBooks`. */
+  /**
+   * Runs the background corruption check (`checkBooks`), and returns an empty chunk after each time
+   * slice.
+   */
   | { readonly kind: 'check'; readonly file: string }
-  /** Gives the chunks of `newBase`. */
+  /**
+   * Computes the archive base (the unit's state at the archive horizon), and returns it in chunks
+   * (`newBase`).
+   */
   | { readonly kind: 'base'; readonly file: string; readonly saltKey: Uint8Array }
   | {
       readonly kind: 'build';
-      /** The thread creates this generation, or continues with what is there of it. */
+      /**
+       * Path of the SQLite file to build. The thread creates it, or resumes an interrupted build.
+       */
       readonly file: string;
       readonly unit: number;
       readonly clusterId: string;
-      /** A new generation starts with the rows of these books, or empty if this is null. */
+      /**
+       * Path of the replica's current SQLite file, which a new build copies as its starting point.
+       * Null to start empty.
+       */
       readonly own: string | null;
     };
 
-/** The chunk of a check has this table number if no transaction is open. */
+/**
+ * The `table` of a corruption check's empty chunk when no transaction is open, so that the caller
+ * may pause the check.
+ */
 export const MAY_PAUSE = 1;
 
-/** The thread answers each message once, and in order. */
+/** Requests to a snapshot worker thread, which replies to each once, in order. */
 export type ToSnapshot =
   | { readonly kind: 'open' }
   | { readonly kind: 'next' }

@@ -9,8 +9,9 @@ import { Kept } from '../read/kept.ts';
 import { SnapshotRows } from './rows.ts';
 
 /**
- * Does `computeBase` for the horizon that these books have, and yields what `BooksWriter.addToBase`
- * takes. The books may be written meanwhile, but not pruned.
+ * Computes the archive base (the unit's state at its archive horizon) from its SQLite file, and
+ * yields it as chunks for `BooksWriter.addToBase`. The file may be written meanwhile, but not
+ * pruned.
  */
 export function* newBase(
   path: string,

@@ -43,12 +43,16 @@ import { runChunks } from './runs.ts';
 
 const LAST = 2n ** 63n - 1n;
 
-/** Rows that are not indexed take a fraction of the time, so a part has this many times more. */
+/**
+ * Factor by which a snapshot part has more rows if the receiver needn't index them, because they
+ * then take a fraction of the time.
+ */
 const UNINDEXED_PART_TIMES = 4;
 
 /**
- * Reads a unit's file for a copy while its writer continues: either a part of the rows that never
- * change, or one whole state under one read transaction.
+ * Reads a snapshot from a unit's SQLite file while the file is being written. It yields either a
+ * part (a batch of append-only rows, read in short transactions), or all that the receiver still
+ * needs, in one read transaction.
  */
 export class SnapshotReader {
   readonly offer: BooksOffer;
@@ -56,12 +60,19 @@ export class SnapshotReader {
   readonly #archive: BaseReader;
   readonly #base: BooksBase | null;
   readonly #isBaseNew: boolean;
-  /** Rows and events come from here on. */
+  /**
+   * Row timestamp after which transfers are sent: the receiver's last row or the archive base's,
+   * whichever is later.
+   */
   readonly #after: bigint;
+  /** Sequence number after which audit events are sent. */
   readonly #afterEvent: number;
   readonly #partRows: number;
   readonly #form: SnapshotForm;
-  /** The receiver's runs are to be those of a source: this list's, or that of a later part. */
+  /**
+   * The list of LSM runs to send with this part. 'later' if a later part will carry the runs, and
+   * null if the receiver builds its own indexes.
+   */
   readonly #runs: RunList | 'later' | null = null;
 
   constructor(
@@ -105,7 +116,7 @@ export class SnapshotReader {
       if (this.#isBaseNew) yield* this.#baseChunks();
       yield* this.offer.isPart ? this.#part() : this.#whole();
     } catch (error) {
-      // What pruning has deleted meanwhile would pass for damage.
+      // Rows that archiving has deleted meanwhile would look like corruption.
       this.#assertSameBase();
       throw error;
     }
@@ -114,7 +125,10 @@ export class SnapshotReader {
     this.#assertSameBase();
   }
 
-  /** A part is read in many transactions, and rows may have been deleted in between. */
+  /**
+   * Throws `copy_failed` if the archive base has changed since the offer. A part is read in many
+   * transactions, so archiving may have deleted rows in between.
+   */
   #assertSameBase(): void {
     if (this.#archive.base?.horizon.epoch === this.offer.state.baseEpoch) return;
     const text = 'more rows were archived meanwhile; the replica will ask again';
@@ -133,8 +147,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Gives rows that never change, up to the state in the offer: any other books at the same index
-   * have them too.
+   * Yields the next batch of append-only rows, up to the offered state. Every replica at that log
+   * index has the same rows.
    */
   *#part(): Generator<BooksChunk> {
     const { lastRowTimestamp, eventCount } = this.offer.state;
@@ -201,7 +215,10 @@ export class SnapshotReader {
   }
 }
 
-/** The first read of a transaction decides which state all its reads see. */
+/**
+ * Reads the summary of a unit's file that snapshots exchange: log position, row counts and sums. As
+ * the first read of a transaction, it fixes the state that all later reads see.
+ */
 export function readState(file: Pick<CheckedFile, 'database' | 'reading'>): BooksState {
   const meta = file.reading('meta', () => readMeta(file.database));
   const { membership, slots } = meta;

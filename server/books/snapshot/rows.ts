@@ -24,14 +24,14 @@ import { RunReader } from '../runs/reader.ts';
 import { firstValues, packValues } from './stored-values.ts';
 
 /**
- * The other end waits while searches find nothing, so after this many it gets an empty piece as a
- * sign of life.
+ * Number of consecutive fruitless reads of the history after which an empty chunk is sent, as a
+ * keepalive for the waiting receiver.
  */
 const QUIET_SEARCHES = 64;
 
 /**
- * Reads rows that never change in pieces, each in a transaction of its own. No transaction stays
- * open between two pieces, so the WAL can be cut back during a copy.
+ * Reads a unit's append-only rows as snapshot chunks, each in its own transaction. None stays open
+ * between chunks, so the WAL can be checkpointed during a snapshot transfer.
  */
 export class SnapshotRows {
   readonly #file: CheckedFile;
@@ -40,7 +40,10 @@ export class SnapshotRows {
     this.#file = file;
   }
 
-  /** Yields at most `rowsMax` rows, and gives the timestamp of the last one. */
+  /**
+   * Yields up to `rowsMax` transfer rows with timestamps in (`after`, `upTo`]. Returns the last
+   * one's timestamp, or `after` if there is none.
+   */
   *transfers(after: bigint, upTo: bigint, rowsMax: number): Generator<BooksChunk, bigint> {
     const stored = new StoredRows(this.#file);
     let last = after;
@@ -56,8 +59,9 @@ export class SnapshotRows {
   }
 
   /**
-   * Works as `transfers`, but leaves blocks as they are, and may pass `rowsMax` by a block. Rows that
-   * older books store singly, and those of a block that reaches beyond either end, are unpacked.
+   * Yields the transfer rows in (`after`, `upTo`] as stored blocks, and returns the timestamp
+   * reached. It stops at `rowsMax` rows, or up to a block later. Legacy single rows, and blocks
+   * that straddle either bound, are sent unpacked.
    */
   *blocks(after: bigint, upTo: bigint, rowsMax: number): Generator<BooksChunk, bigint> {
     const stored = new StoredRows(this.#file);
@@ -93,7 +97,10 @@ export class SnapshotRows {
     }
   }
 
-  /** Each chunk of events is followed by its notes, as they are by then. */
+  /**
+   * Yields the audit events with sequence numbers in (`after`, `upTo`]. Each chunk is followed by
+   * its transfer notes, without content if they are erased by then.
+   */
   *events(after: number, upTo: number): Generator<BooksChunk> {
     const notes = new NoteReader(this.#file);
     for (let last = after; last < upTo; ) {
@@ -110,12 +117,15 @@ export class SnapshotRows {
     }
   }
 
-  /** The entries of each account come in time order, as the sorted runs of the copy need them. */
+  /**
+   * Yields the balance history with timestamps in (`after`, `upTo`]. Each account's entries are in
+   * time order, as the receiver's LSM runs require.
+   */
   *history(after: bigint, upTo: bigint): Generator<BooksChunk> {
     const runs = new RunReader(this.#file.database);
     const { entryWords, keyWords } = HISTORY;
     let start: Uint32Array = new Uint32Array(keyWords);
-    // Merges may move entries between two reads, but their order stays.
+    // Compaction may move entries between two reads, but doesn't change their order.
     const read = () => runs.from(HISTORY, start, copyRowsMax(SnapshotTable.history), after, upTo);
     for (let quiet = 0; ; ) {
       const entries = this.#file.reading('history', () => runs.reading(read));

@@ -31,7 +31,9 @@ interface Options {
   change?: (chunks: Iterable<BooksChunk>, offer: BooksOffer) => Iterable<BooksChunk>;
 }
 
-/** Copies one part, or the last cut, and gives its chunks' tables. */
+/**
+ * Transfers the next part of a snapshot, or its final part, and returns the tables of its chunks.
+ */
 function copyNext(
   source: string,
   copy: SnapshotWriter,
@@ -52,7 +54,7 @@ function copyNext(
   }
 }
 
-test('a new replica gets the very blocks and runs of its source, in the middle of a merge too', async () => {
+test('a new replica gets exactly the blocks and runs of its source, even during a compaction', async () => {
   const books = madeBooks();
   const [list] = rowsIn(books.file, 'SELECT list FROM run_list').flat();
   expect(list).toMatch(/"inputs":\[\{/);
@@ -67,7 +69,7 @@ test('a new replica gets the very blocks and runs of its source, in the middle o
   expect(rowsIn(file, BLOCKS)).toEqual(rowsIn(books.file, BLOCKS));
 });
 
-test('held runs stay as they are while the source books on, and are merged afterwards', async () => {
+test('pinned runs stay unchanged while the source keeps committing, and are compacted afterwards', async () => {
   const books = madeBooks();
   const file = newFile();
   const copy = await begin(file);
@@ -92,7 +94,7 @@ test('held runs stay as they are while the source books on, and are merged after
 
 test('rows without their runs stay over a restart, and the rest may come from another source', async () => {
   const books = madeBooks();
-  // A copy in whole rows has other blocks and other runs.
+  // A snapshot sent as whole rows results in different blocks and runs.
   const other = await books.copyOver(new MadeBooks(40, 'all').file);
   expect(rowsIn(other, BLOCKS)).not.toEqual(rowsIn(books.file, BLOCKS));
   const file = newFile();
@@ -125,7 +127,7 @@ const SPOILS = {
 
 test.for(
   TABLES.flatMap((table) => (['changed', 'lost'] as const).map((how) => [table, how] as const)),
-)('nothing is kept if one of the %s is %s on the way', async ([table, how]) => {
+)('nothing is kept if one of the %s is %s in transit', async ([table, how]) => {
   const books = madeBooks([2_000, 900]);
   const copy = await begin(newFile());
   const spoil = (chunk: BooksChunk) => {

@@ -1,7 +1,8 @@
 /**
- * A new replica takes the sorted runs of its source as they are, which spares it all sorting and
- * merging. Runs differ between replicas, so they must all come from one source, in one part. The
- * source leaves them unmerged meanwhile (`Books.holdRuns`), and needs no open transaction.
+ * A new replica receives its source's LSM runs unchanged, which saves it all sorting and
+ * compaction. Runs differ between replicas, so all must come from one source, in one part of the
+ * snapshot. The source suspends their compaction meanwhile (`Books.holdRuns`), so it needs no open
+ * transaction.
  */
 
 import type { Database } from 'better-sqlite3';
@@ -21,7 +22,10 @@ import { Segment } from '../runs/segment.ts';
 import { keyBytes, RunStore } from '../runs/store.ts';
 import { firstValues, packValues, type StoredValue, valuesIn } from './stored-values.ts';
 
-/** Yields the list, and then the segments and blocks that the books had with it. */
+/**
+ * Yields the LSM indexes as snapshot chunks: the list of runs, then the segments and blocks that
+ * existed when `list` was read.
+ */
 export function* runChunks(file: CheckedFile, list: RunList): Generator<BooksChunk> {
   const text = Buffer.from(JSON.stringify(list));
   yield { table: SnapshotTable.runList, rows: packValues([[0n, text]]) };
@@ -45,12 +49,18 @@ export function* runChunks(file: CheckedFile, list: RunList): Generator<BooksChu
   }
 }
 
-/** Writes what `runChunks` has given into books that have no runs. Throws `copy_differs`. */
+/**
+ * Writes the LSM runs received in a snapshot into a file that has none. Throws `copy_differs` if
+ * they are corrupt or incomplete.
+ */
 export class CopiedRuns {
   readonly #database: Database;
   readonly #list: RunList;
   readonly #indexOfRun = new Map<number, Index>();
-  /** These go back to 0 as the list is found to need each segment and each block that has come. */
+  /**
+   * Tally of the segments and blocks received (`places` sums the blocks' numbers), minus those that
+   * the list of runs refers to. All must end at 0.
+   */
   readonly #unused = { segments: 0, blocks: 0, places: 0 };
 
   constructor(database: Database, listChunk: Uint32Array) {
@@ -82,7 +92,10 @@ export class CopiedRuns {
     }
   }
 
-  /** Checks that the runs are whole. Gives the sum of the history after the row `after`. */
+  /**
+   * Checks that exactly the listed runs have arrived. Returns the checksum sum of the balance
+   * history after the row timestamp `after`.
+   */
   finish(after: bigint): number {
     try {
       return this.#walk(after);

@@ -3,8 +3,9 @@ import { writeU64 } from '../../../ledger/words.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../core/books/snapshot.ts';
 import { u64At } from '../../core/words.ts';
 
-// Blocks of transfers and the parts of sorted runs are sent as the books store them, with their own
-// CRC-32s. In a chunk each has its key (u64), its length in bytes, and its bytes up to a whole word.
+// Snapshots carry blocks of transfers, and the segments and blocks of LSM runs, as they are stored,
+// with their own CRC-32s. In a chunk each value has its key (u64), its length in bytes, and its
+// bytes padded to a whole word.
 
 const HEAD_WORDS = 3;
 
@@ -12,7 +13,9 @@ export type StoredValue = [key: bigint, bytes: Buffer];
 
 const wordsFor = (bytes: number): number => HEAD_WORDS + Math.ceil(bytes / WORD_BYTES);
 
-/** Gives as many of the first values as fit into a chunk, and at least one if there is any. */
+/**
+ * Returns as many leading values as fit into one snapshot chunk, and at least 1 if there is any.
+ */
 export function firstValues<Value extends readonly [bigint, Buffer, ...unknown[]]>(
   all: Iterable<Value>,
 ): Value[] {
@@ -39,7 +42,10 @@ export function packValues(values: readonly [bigint, Buffer, ...unknown[]][]): U
   return words;
 }
 
-/** A value that the chunk has only a part of is cut short, and so fails its CRC-32. */
+/**
+ * Yields the key and bytes of each stored value in a snapshot chunk. A truncated value is yielded
+ * short, so it fails the caller's CRC-32 check.
+ */
 export function* valuesIn(words: Uint32Array): Generator<StoredValue> {
   const all = Buffer.from(words.buffer, words.byteOffset, words.byteLength);
   for (let at = 0; at + HEAD_WORDS <= words.length; at += wordsFor(words[at + 2]!)) {

@@ -4,7 +4,7 @@ import { hasSchema } from '../file/schema.ts';
 import { newFile } from '../testing/made-books.ts';
 import { SnapshotThread } from './thread.ts';
 
-test('a thread that is closed ends after its step, and gives no answer', async () => {
+test('a thread that is closed ends after its step, and sends no reply', async () => {
   const file = newFile();
   const thread = new SnapshotThread({ kind: 'build', file, unit: 1, clusterId: 'c', own: null });
   thread.ask({ kind: 'open' }, [], () => expect.fail('an answer came'));

@@ -7,8 +7,8 @@ import type { FromSnapshot, SnapshotTask, ToSnapshot } from './messages.ts';
 type Answered = (answer: FromSnapshot) => void;
 
 /**
- * Each copy has a thread of its own, so that neither requests nor the commits of other units wait
- * for it.
+ * Request-reply wrapper around the worker thread for one snapshot task. Each task has its own
+ * thread, so that neither client requests nor other units' commits wait for it.
  */
 export class SnapshotThread {
   readonly #worker: Worker;
@@ -40,8 +40,8 @@ export class SnapshotThread {
   }
 
   /**
-   * No answer comes after this. The promise resolves once the thread has closed its files. The thread
-   * ends itself between two steps, because terminating it within one can abort the process.
+   * Stops the thread, and drops all pending callbacks. Resolves once the thread has exited. It
+   * exits by itself between two steps, because terminating it within one can abort the process.
    */
   close(): Promise<void> {
     if (!this.#closed) this.#worker.postMessage('close');
@@ -64,11 +64,14 @@ export class SnapshotThread {
 
 export type ReadTask = Exclude<SnapshotTask, { readonly kind: 'build' }>;
 
-/** Reads one state of a unit's file in a thread of its own. */
+/**
+ * Reads chunks from a unit's SQLite file in a worker thread: for a snapshot, a corruption check or
+ * a new archive base.
+ */
 export class SqliteReading implements BooksReading {
   readonly #thread: SnapshotThread;
   readonly #onCorrupt: (corruption: string) => void;
-  /** After `close`, this resolves once the thread has ended. */
+  /** After `close`, resolves once the worker thread has exited. */
   closed = Promise.resolve();
 
   constructor(task: ReadTask, onCorrupt: (corruption: string) => void = () => {}) {

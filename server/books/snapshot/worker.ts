@@ -10,15 +10,17 @@ import { newBase } from './new-base.ts';
 import { SnapshotReader } from './reader.ts';
 import { SnapshotWriter } from './writer.ts';
 
-/** This thread reads or builds one copy of a unit's books. */
+// The worker thread that runs one `SnapshotTask`.
 const port = parentPort!;
 const task = workerData as SnapshotTask;
 let chunks: Generator<BooksChunk> | null = task.kind === 'check' ? checkSteps() : null;
 let writer: SnapshotWriter | null = null;
-/** Answers must come in the order of the messages, so each message waits for those before it. */
+/**
+ * Tail of the promise chain that handles messages one at a time, so that replies keep their order.
+ */
 let last = Promise.resolve();
 
-/** The thread checks for this long before it answers. */
+/** Time slice for which the corruption check runs before it replies. */
 const CHECK_MS = 50;
 
 if (task.kind === 'base') workInBackground();

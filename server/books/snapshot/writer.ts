@@ -51,18 +51,21 @@ import { readState } from './reader.ts';
 import { CopiedRuns } from './runs.ts';
 import { valuesIn } from './stored-values.ts';
 
-/** A backup of the file in force copies this many pages at a time. */
+/** Number of pages per step when SQLite's backup API copies the replica's current file. */
 const BACKUP_PAGES = 8_192;
 
-/** Rows of these tables change, so a part of a copy has none of them. */
+/** Tables with mutable rows. Only the final part of a snapshot carries them, in full. */
 const CHANGING = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'transfer_id'] as const;
 
-/** No reader takes a list with this count, so books that lack their runs can't be used by mistake. */
+/**
+ * Sentinel in run_list.transfer_count for a file that has not yet received its LSM runs. Readers
+ * reject it, so the file can't be used by mistake.
+ */
 const LACKS_RUNS = -1;
 
 /**
- * Writes a new generation of a unit's books with a rollback journal. If the copy breaks off, the
- * file is as the last `keep` left it, and the next writer continues from there.
+ * Writes a received snapshot into a new SQLite file (generation), using a rollback journal. If the
+ * transfer breaks off, the file reverts to the last `keep`, and the next writer resumes there.
  */
 export class SnapshotWriter {
   readonly #file: string;
@@ -75,14 +78,20 @@ export class SnapshotWriter {
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
   readonly #notes: NoteWriter;
-  /** This is null while the books wait for the runs of a source. */
+  /**
+   * Writer of the indexes. Null while the file waits for the source's LSM runs instead of building
+   * its own.
+   */
   #indexes: BulkIndexes | null;
   #runs: CopiedRuns | null = null;
-  /** The part under way has begun with `SnapshotTable.withoutRuns`. */
+  /**
+   * Whether the current snapshot part began with `SnapshotTable.withoutRuns`, which means that its
+   * rows are not to be indexed.
+   */
   #isWithoutRuns = false;
   #transfers: Uint32Array[] = [];
   #transferRows = 0;
-  /** The last chunk of events, which its notes follow. */
+  /** The last chunk of audit events received. The notes that follow belong to it. */
   #events: Uint32Array = new Uint32Array(0);
   #has: BooksState;
   #hasErased = false;
@@ -132,12 +141,18 @@ export class SnapshotWriter {
     this.keep(this.#has);
   }
 
-  /** The file durably has those rows of this state that never change. */
+  /**
+   * The state whose append-only rows the file has stored durably. An interrupted snapshot resumes
+   * from it.
+   */
   get has(): BooksState {
     return this.#has;
   }
 
-  /** Makes all rows that have come durable. `state` must have all of them. */
+  /**
+   * Commits all rows received so far, and returns the state now stored. `state` is the source's
+   * state for this snapshot part, and must include those rows.
+   */
   keep(state: BooksState): BooksState {
     this.#insertTransfers();
     this.#takeRuns(state);
@@ -257,7 +272,10 @@ export class SnapshotWriter {
     }
   }
 
-  /** The part that has the runs has all rows of its state too, so the sums must be the source's. */
+  /**
+   * Verifies and adopts the LSM runs, if this snapshot part carried them. That part completes the
+   * append-only rows of `state`, so the sums must equal the source's.
+   */
   #takeRuns(state: BooksState): void {
     if (this.#runs === null) return;
     this.#totals.addToSum(this.#runs.finish(new BaseReader(this.#database).row));
@@ -267,12 +285,16 @@ export class SnapshotWriter {
     this.#indexes = new BulkIndexes(this.#database, this.#sizes);
   }
 
-  /** A copy that has the rows up to the base needs only its parts, and the index of kept rows. */
+  /**
+   * Stores a chunk of the source's archive base. A receiver that already has the rows up to the
+   * base skips the kept rows, and only indexes them.
+   */
   #addToBase({ table, rows }: BooksChunk): void {
     const database = this.#database;
     const { base } = this.#totals;
     invariant(base !== null, 'parts of a base come before it');
-    // The runs that are to come have no history behind their base, which the sum of the rows needs.
+    // The sum of the rows needs the history before the new base, which the runs still to come don't
+    // have.
     if (this.#indexes === null && !base.isStart) throw differs('more rows were archived meanwhile');
     if (table === SnapshotTable.base) putBase(database, base);
     if (table === SnapshotTable.baseParts) putParts(database, partsIn(rows));
@@ -302,14 +324,17 @@ export class SnapshotWriter {
     syncPath(this.#file);
   }
 
-  /** The source may have deleted the state of a lifted block whose row this replica still has. */
+  /**
+   * Removes index entries of account blocks (freezes) before the archive base that have no pending
+   * state. The source may have deleted a lifted block's state while this replica still has its row.
+   */
   #dropLiftedBlocks(): void {
     const blocking = tableOf(this.#database, 'blocking_row');
     for (const key of blocking.rows({ end: [new BaseReader(this.#database).row] }))
       if (!tableOf(this.#database, 'pending_row').get(...key)) blocking.delete(key);
   }
 
-  /** SQLite rolls back what has come since the last `keep`. */
+  /** Closes the file. SQLite rolls back everything since the last `keep`. */
   close(): void {
     this.#database.close();
   }
@@ -326,7 +351,7 @@ export class SnapshotWriter {
     else this.#indexes!.save(state.transferCount);
     if (horizon !== undefined) {
       putHorizon(this.#database, horizon);
-      // The source may not have deleted as much as this replica.
+      // Prune again, because the source may have deleted less than this replica.
       putPruned(this.#database, 0);
     }
     if (this.#hasErased) putErasedIndex(this.#database, state.index);
@@ -340,8 +365,9 @@ export class SnapshotWriter {
   }
 
   /**
-   * Tables whose rows change come whole, so nothing of an earlier copy may stay. Accounts never go:
-   * each row is overwritten, and an entry of a block would hide it.
+   * Empties the tables with mutable rows, which the snapshot replaces in full. account_row stays,
+   * because each of its rows is overwritten, but account_block is emptied, because its entries
+   * would override those rows.
    */
   #dropChanging(): void {
     const database = this.#database;
@@ -360,7 +386,10 @@ export class SnapshotWriter {
     });
   }
 
-  /** Inserts rows of a table whose key is one or two words of the row. */
+  /**
+   * Inserts rows, each with a CRC-32. The key is the u32 at `unitWord`, followed by the u64 at
+   * `sequenceWord` unless that is null.
+   */
   #insertWithCrc(
     table: 'channel' | 'seal',
     rows: Uint32Array,
@@ -379,11 +408,14 @@ export class SnapshotWriter {
   }
 }
 
-/** Copies all pages of the books in force as they are at one moment. */
+/**
+ * Copies a consistent state of the replica's current SQLite file `own` to `file`, and returns that
+ * state.
+ */
 async function backUp(own: string, file: string): Promise<BooksState> {
   const source = new CheckedFile(own);
   try {
-    // The open transaction keeps commits that come meanwhile out of the copy.
+    // The open transaction keeps concurrent commits out of the copy.
     source.database.exec('BEGIN');
     const state = readState(source);
     await source.database.backup(file, { progress: () => BACKUP_PAGES });

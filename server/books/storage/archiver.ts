@@ -4,20 +4,26 @@ import type { LogLine } from '../../core/log-line.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 
 const LOOK_MS = 250;
-/** Work that has failed, for example on a full disk, is tried again after this time. */
+/** Delay before failed archiving is retried, for example after a full disk. */
 const RETRY_MS = 60_000;
-/** A step may have waited long for another program's lock. */
+/**
+ * Maximum pause between two pruning steps. A pause lasts as long as the step took, which may
+ * include a long wait for another program's lock.
+ */
 const PAUSE_MS_MAX = 1_000;
 
 export interface ArchiverOptions {
-  /** Gives the books of the units that the server holds now. */
+  /** Returns the SQLite books of all units that the server currently holds. */
   readonly books: () => readonly SqliteBooks[];
-  /** Null means that the server has no audit secret, without which it can't compute a base. */
+  /**
+   * Returns a unit's key for salting audit log hashes. Null if the server has no audit secret, in
+   * which case archiving fails.
+   */
   readonly saltKeyOf: ((unit: number) => Uint8Array) | null;
   readonly log: LogLine;
 }
 
-/** Deletes the archived rows of a server's units, one unit after the other. */
+/** Background job that deletes the rows before each unit's archive horizon, one unit at a time. */
 export class Archiver {
   readonly #options: ArchiverOptions;
   readonly #failures = new WeakMap<SqliteBooks, { readonly ms: number; readonly text: string }>();
@@ -32,13 +38,18 @@ export class Archiver {
     this.#options = options;
   }
 
-  /** Resolves once the work under way has ended, which it does when its books are closed. */
+  /**
+   * Stops polling, and resolves once the running job has ended. Closing that unit's books ends it.
+   */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     await this.#work;
   }
 
-  /** Says why the last try to delete has failed, if it has and rows still wait. */
+  /**
+   * Returns the error of the last attempt to delete archived rows, or undefined if it didn't fail
+   * or no rows are waiting.
+   */
   problemOf(books: SqliteBooks): string | undefined {
     return books.isArchiving ? this.#failures.get(books)?.text : undefined;
   }
@@ -58,7 +69,7 @@ export class Archiver {
       this.#failures.delete(books);
       log('info', `unit ${unit}: the archived rows are deleted`, { unit });
     } catch (error) {
-      // Books that were closed or replaced meanwhile have not failed.
+      // Not a failure: the books were closed or replaced meanwhile.
       if (books.generation !== generation) return;
       const text = `unit ${unit}: archived rows can't be deleted: ${(error as Error).message}`;
       this.#failures.set(books, { ms: performance.now(), text });
@@ -67,7 +78,10 @@ export class Archiver {
   }
 }
 
-/** Makes the base of the books' horizon, unless they have it, and deletes what lies behind it. */
+/**
+ * Archives one unit: computes and stores its base (its state at the archive horizon) if that is
+ * missing, then deletes the archived rows step by step.
+ */
 export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<void> {
   const { generation } = books;
   if (books.lacksBase) {
@@ -83,7 +97,8 @@ export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<
       await reading.closed;
     }
   }
-  // The commits of all units get at least half of the storage thread's time.
+  // Pause as long as each step took, so that commits get at least half of the storage thread's
+  // time.
   for (let isDone = false; !isDone; ) {
     const startMs = performance.now();
     isDone = await books.prune(generation);

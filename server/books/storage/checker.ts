@@ -5,25 +5,37 @@ import type { LogLine } from '../../core/log-line.ts';
 import { MAY_PAUSE } from '../snapshot/messages.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 
-/** A server that has just started, or has just received books, has more urgent work for this long. */
+/**
+ * Maximum interval between polls for a due check. It also delays the first check, because a server
+ * that has just started or received a snapshot has more urgent work.
+ */
 const LOOK_MS_MAX = 60_000;
-/** A check that has failed without a finding is tried again after so many looks. */
+/** Number of poll intervals before a check that failed without finding corruption is retried. */
 const RETRY_LOOKS = 10;
-/** A check works for this share of the time, or more if it would not end in time otherwise. */
+/**
+ * Minimum duty cycle of a corruption check. It is raised if the checks would otherwise not finish
+ * within their period.
+ */
 const WORK_SHARE_MIN = 0.05;
-/** A slow core checks about so many bytes of the books in a millisecond. */
+/** Estimated speed of the corruption check on a slow core, in bytes of the SQLite file. */
 const BYTES_PER_MS = 25_000;
 const PAUSE_MS_MAX = 5_000;
 
 export interface CheckerOptions {
-  /** Gives the books of the units that the server holds now. */
+  /** Returns the SQLite books of all units that the server currently holds. */
   readonly books: () => readonly SqliteBooks[];
-  /** All books are read within this time. Half of it is for waiting, and half for reading. */
+  /**
+   * Time within which every unit's file is checked once. A file is due after half of it, and checks
+   * are paced to fit into the other half.
+   */
   readonly periodMs: number;
   readonly log: LogLine;
 }
 
-/** Reads the books of a server's units in the background, one after the other, to find corruption. */
+/**
+ * Background scrubber: periodically reads each unit's SQLite file, one at a time, to find
+ * corruption.
+ */
 export class Checker {
   readonly #options: CheckerOptions;
   readonly #lookMs: number;
@@ -36,7 +48,7 @@ export class Checker {
     this.#options = options;
     this.#lookMs = Math.min(LOOK_MS_MAX, options.periodMs / 4);
     this.#timer = setInterval(() => {
-      // Open connections go on with a deleted file, and so would never tell.
+      // Open connections keep working on a deleted file, and would never report it.
       for (const books of options.books())
         if (!existsSync(books.file)) books.noteCorruption(`${books.file} is missing`);
       this.#work ??= this.#look().finally(() => {

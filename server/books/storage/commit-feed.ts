@@ -4,22 +4,37 @@ import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { freeRows } from './shared-rows.ts';
 
-// The storage thread gives the rows that it has committed to the audit thread (shared-rows.ts). Any
-// commit may be left out, for the books have it too. So nobody ever waits for the audit thread.
+// The commit feed passes committed rows from the storage thread to the audit thread, in shared
+// memory (shared-rows.ts). Any commit may be skipped, because the audit thread can read it from the
+// file. So nothing ever waits for the audit thread.
 
-/** This much may be on its way to the audit thread or wait there, of all units together. */
+/**
+ * Maximum bytes of committed rows, over all units, that the audit thread has been sent and has not
+ * yet released.
+ */
 const FEED_BYTES_MAX = 80 << 20;
-/** Fewer rows are read back from the books for less than it costs to hand them on. */
+/**
+ * Minimum number of transfer rows for which a commit is passed to the audit thread. Fewer are
+ * cheaper to read back from SQLite.
+ */
 export const FEED_ROWS_MIN = 256;
 
-/** Each of the two threads has one end of the feed. */
+/**
+ * One end of the channel that passes committed rows from the storage thread to the audit thread.
+ */
 export interface FeedEnd {
   readonly port: MessagePort;
-  /** The one number, which both ends share, tells how many more bytes may be handed on. */
+  /**
+   * A counter shared by both threads: the number of bytes that may still be sent (flow-control
+   * credit).
+   */
   readonly freeBytes: Int32Array;
 }
 
-/** A commit has added all this to the books of a unit, with at least one row of a transfer. */
+/**
+ * The rows that one commit added to a unit, as sent to the audit thread. It has at least 1 transfer
+ * row.
+ */
 export interface Commit extends BookedAfter {
   readonly unit: number;
   readonly bytes: number;
@@ -34,7 +49,10 @@ export function openFeed(bytesMax = FEED_BYTES_MAX): {
   return { sender: { port: port1, freeBytes }, receiver: { port: port2, freeBytes } };
 }
 
-/** The fold must be committed. The result is true if its rows and events are the receiver's now. */
+/**
+ * Offers a committed write batch to the audit thread. Returns true if it was sent, and the receiver
+ * then owns its transfers and events. Returns false if the batch is too small or the feed is full.
+ */
 export function handOn({ port, freeBytes }: FeedEnd, batch: WriteBatch): boolean {
   const { unit, transfers: rows, requested, events } = batch;
   if (rows.length < FEED_ROWS_MIN * TRANSFER_ROW_WORDS) return false;
@@ -45,7 +63,10 @@ export function handOn({ port, freeBytes }: FeedEnd, batch: WriteBatch): boolean
   return true;
 }
 
-/** The receiver calls this once for each commit, and must not read its rows afterwards. */
+/**
+ * Frees a commit's shared memory, and returns its bytes to the feed's budget. The receiver calls it
+ * once per commit, and must not read the rows afterwards.
+ */
 export function release({ freeBytes }: FeedEnd, { rows, events, bytes }: Commit): void {
   freeRows(rows);
   freeRows(events);

@@ -55,7 +55,7 @@ test('the books of another cluster are left as they are', async () => {
   expect(readFileSync(file).equals(stored('13.sqlite.br'))).toBe(true);
 });
 
-test('damage stops the start, which names the way out', async () => {
+test('corruption stops the startup, with an error that names the remedy', async () => {
   const file = oldBooks('13');
   new Sqlite(file).exec('UPDATE history SET balances = zeroblob(68)').close();
   await expect(start(file)).rejects.toMatchObject({
@@ -117,7 +117,7 @@ test("a conversion waits for another program's transaction", async () => {
   prepareFile(file, 1, 'c');
 });
 
-test('too little free space is refused with the figures', () => {
+test('too little free space is refused, with the needed and the free size', () => {
   const plan = planConversion([oldBooks('13'), oldBooks('16')], openToRead);
   expect(plan.books).toHaveLength(2);
   assertFreeSpace({ ...plan, freeBytes: plan.neededBytes }, 'free some');
@@ -126,7 +126,7 @@ test('too little free space is refused with the figures', () => {
   );
 });
 
-test('a snapshot that was being fetched goes on only if it has no old rows', async () => {
+test('a partly received snapshot resumes only if it has no legacy rows', async () => {
   const file = oldBooks('13');
   const next = nextGeneration(file);
   await start(file);

@@ -24,11 +24,11 @@ interface Owner {
 }
 
 /**
- * Converts a server's books before it opens them. `takenIn` is what `waitForLocks` gave for the files.
- * The former release can't open converted books, so all that is quick to check is checked before the
- * first file is changed: identities, schemas and free space.
+ * Converts a server's SQLite files from older formats at startup. `recovered` is the result of
+ * `waitForLocks`. The previous release can't open converted files, so identities, schemas and free
+ * space are checked before any file is changed.
  *
- * A corrupt file stays as it is. The result says what is wrong with each, so that the server fetches
+ * Returns the corrupt files, each with its problem. They stay unchanged, and the server fetches
  * them from other replicas. A server without peers throws instead.
  */
 export async function convertAtStart(
@@ -46,7 +46,7 @@ export async function convertAtStart(
   const plan = planConversion([...takenIn], openPlain, onError);
   for (const { file, meta } of plan.books) {
     const unit = Number(/(\d+)\.sqlite$/.exec(file)![1]);
-    // Books without trees can't tell a misplaced page of another unit from that unit's file.
+    // Without Merkle trees, a misplaced page of another unit looks the same as that unit's file.
     if (hasPeers && meta.clusterId === clusterId && meta.unit !== unit)
       corrupt.set(file, `${file}: table meta is that of unit ${meta.unit}`);
     else assertIdentity(meta, file, unit, clusterId);
@@ -70,9 +70,9 @@ export async function convertAtStart(
     if (corrupt.has(file)) continue;
     try {
       for (const { step, done, total } of onceUnlocked(file, log)) {
-        // This lets a signal stop the server.
+        // Yield to the event loop, so that a signal can stop the server.
         await nextTurn();
-        // A step without a total reports only its beginning.
+        // A step without a total reports only its start.
         if (performance.now() - toldMs < PROGRESS_MS && !(areLong && total === 0)) continue;
         toldMs = performance.now();
         const share = total > 0 ? `, ${Math.floor((100 * done) / total)} %` : '';
@@ -87,7 +87,10 @@ export async function convertAtStart(
   return corrupt;
 }
 
-/** SQLite waits some seconds for a lock, so this neither spins nor floods the log. */
+/**
+ * Converts a file, retrying while another program has it locked. SQLite waits some seconds for a
+ * lock, so this neither spins nor floods the log.
+ */
 function* onceUnlocked(file: string, log: LogLine): Steps {
   for (;;) {
     try {
@@ -104,12 +107,18 @@ export function replaceHint(server: number): string {
   return `move the data aside and run 'evenkeel member replace ${server}', which fetches the books from other servers`;
 }
 
-/** A connection that can only read would leave files of SQLite behind. */
+/**
+ * Opens a file read-write with default settings. A read-only connection would leave WAL files
+ * behind.
+ */
 function openPlain(file: string): Database {
   return new Sqlite(file);
 }
 
-/** A snapshot that an earlier release has begun to fetch is fetched anew. So is a damaged one. */
+/**
+ * Deletes a partly received snapshot file if it has an older format or is corrupt, so that it is
+ * fetched anew.
+ */
 function removeOldSnapshot(generation: string): void {
   if (!existsSync(generation)) return;
   try {

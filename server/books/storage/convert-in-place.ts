@@ -8,8 +8,8 @@ import { checkStructure } from '../verify/structure.ts';
 import { checkContents } from '../verify/verify.ts';
 
 /**
- * Converts the file if it needs that, in one transaction. So a crash or an error at any step leaves
- * the books either as they were, or converted.
+ * Converts a unit's SQLite file to the current format if necessary, and yields progress. It uses
+ * one transaction, so a crash or an error leaves the file either unchanged or fully converted.
  */
 export function* convertInPlace(file: string): Steps {
   assertWritable(file);
@@ -29,7 +29,10 @@ export function* convertInPlace(file: string): Steps {
   }
 }
 
-/** The new checksums vouch for whatever the file had, so all that `verify-books` checks must hold. */
+/**
+ * Runs the checks of `verify-books` on a converted file before its commit, because the new Merkle
+ * trees would otherwise certify any existing corruption.
+ */
 function* verifyConverted(file: CheckedFile): Steps {
   yield { step: 'checking the pages', done: 0, total: 0 };
   try {
@@ -37,7 +40,7 @@ function* verifyConverted(file: CheckedFile): Steps {
     for (const { done, total } of checkContents(file, readMeta(file.database)))
       yield { step: 'verifying the books', done, total };
   } catch (error) {
-    // Rows that contradict each other may also break what the verifier takes for granted.
+    // Contradictory rows may also violate the verifier's own assumptions.
     if (error instanceof TypeError || (error as Error).name === 'InvariantError')
       throw file.damage('unknown', (error as Error).message);
     if (!(error instanceof DifferenceError)) throw error;

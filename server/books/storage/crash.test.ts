@@ -107,7 +107,7 @@ function assertWhole(books: SqliteBooks, index: number): void {
   expect(found.every((row) => row === null)).toBe(true);
 }
 
-test('a process whose storage thread was closed ends by itself, and leaves one file with all', async () => {
+test('a process whose storage thread was closed exits by itself, and leaves one file with all commits', async () => {
   const { child, exited } = start(2);
   await exited;
   expect(child.exitCode).toBe(0);

@@ -3,13 +3,15 @@ import type { BooksChunk } from '../../core/books/snapshot.ts';
 import type { FeedEnd } from './commit-feed.ts';
 import type { Throttle } from './throttle.ts';
 
-/** The main thread starts the storage thread with this task. */
+/** The `workerData` with which the main thread starts the storage thread. */
 export interface StorageTask {
   readonly throttle: Throttle | null;
   readonly feed: FeedEnd | null;
 }
 
-/** The main thread sends these to the storage thread, which handles them in order. */
+/**
+ * Messages from the main thread to the storage thread, which handles each unit's messages in order.
+ */
 export type ToStorage =
   | { readonly kind: 'open'; readonly unit: number; readonly file: string }
   | {
@@ -21,7 +23,10 @@ export type ToStorage =
   | { readonly kind: 'sync'; readonly id: number; readonly unit: number; readonly file: string }
   | { readonly kind: 'scrub'; readonly id: number; readonly unit: number }
   | { readonly kind: 'hold'; readonly id: number; readonly unit: number; readonly below: number }
-  /** Adds the chunk to the next base, or prunes one step if it is null. */
+  /**
+   * One archiving step: stores `chunk` of the next archive base, or deletes some archived rows if
+   * `chunk` is null.
+   */
   | {
       readonly kind: 'archive';
       readonly id: number;
@@ -38,11 +43,11 @@ export type ToStorage =
   | { readonly kind: 'close'; readonly unit: number };
 
 /**
- * The storage thread sends these to the main thread.
- * - `postponed`: a reader has kept a `scrub` from being done, or there is more to prune. If pruning
- *   has failed, this has the error, and commits go on.
- * - `failed`: the unit's file can't be opened, written or synced, and its commits fail from now on.
- * - `corrupt`: the thread has met damage. The answer to what it was doing follows.
+ * Messages from the storage thread to the main thread.
+ * - `postponed`: a reader prevented a `scrub`, or there is more to prune. If archiving failed, it
+ *   carries the error, and commits continue.
+ * - `failed`: the unit's file can't be opened, written or synced, so all its later commits fail.
+ * - `corrupt`: the thread found corruption. The reply to the current request follows.
  * - `locked`: another program has locked the unit's file, and its commits wait until `unlocked`.
  */
 export type FromStorage =

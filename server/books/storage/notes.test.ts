@@ -23,7 +23,7 @@ function marksBeside(file: string): Set<string> {
   return new Set(bytesBeside(file).toString('latin1').match(/<\d+>/g));
 }
 
-test('no byte tells of an erased note, in the books or in a copy that had it', async () => {
+test('no byte of an erased note remains, in the books or in a replica that had it', async () => {
   const noise = new Noise(7);
   const [books, behind] = [0, 1].map(() => new MadeBooks(5));
   const notes = Array.from({ length: PART_SEQUENCES + 500 }, (_, i) =>
@@ -66,7 +66,7 @@ test('no byte tells of an erased note, in the books or in a copy that had it', a
   }
 });
 
-test('a copy is refused if a note is missing, or is not that of its event', () => {
+test("a snapshot is refused if a note is missing, or doesn't match its event", () => {
   const books = new MadeBooks(0);
   const file = new CheckedFile(books.file);
   const has = readState(file);

@@ -6,7 +6,7 @@ const WORDS_OF_MIB = MIB / 4;
 
 const isShared = ({ buffer }: Uint32Array) => buffer instanceof SharedArrayBuffer;
 
-test('memory is given out again only after it was freed, by whichever thread', () => {
+test('memory is reused only after it was freed, by any thread', () => {
   const pool = new SharedRows();
   // Rows may fill their buffer up to its last free word.
   const first = pool.take(WORDS_OF_MIB);
@@ -25,7 +25,7 @@ test('rows that would reach the last word of a free buffer get another one', () 
   expect(pool.take(first.buffer.byteLength / 4).buffer).not.toBe(first.buffer);
 });
 
-test('a full pool gives plain memory, until buffers that are too small can make way', () => {
+test('a full pool returns unshared memory, until buffers that are too small can be evicted', () => {
   const pool = new SharedRows(6 * MIB);
   const small = [pool.take(WORDS_OF_MIB), pool.take(WORDS_OF_MIB)];
   expect(small.map(isShared)).toEqual([true, true]);

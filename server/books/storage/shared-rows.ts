@@ -1,22 +1,34 @@
-// The rows of a commit go from the logic thread to the storage thread and on to the audit thread in
-// memory that all three share. Buffers could move between threads instead, but each would be fresh
-// memory, and once a single one has moved, V8 checks every access to a typed array in that thread.
+// The rows of a commit pass from the logic thread to the storage thread and then to the audit
+// thread, in shared memory. Transferring ArrayBuffers instead would need fresh memory for each
+// commit, and after a single transfer V8 checks every typed array access in that thread for
+// detachment.
 
 const MIB = 1 << 20;
-/** Fewer rows are copied from thread to thread. */
+/** Minimum size of rows that get shared memory. Smaller ones are copied between threads. */
 const SHARED_BYTES_MIN = 128 << 10;
-/** A server keeps this much shared memory for rows. Further rows are copied between threads. */
+/**
+ * Maximum size of a server's pool of shared memory for rows. Beyond it, rows are copied between
+ * threads.
+ */
 const POOL_BYTES_MAX = 160 * MIB;
-/** The next commit may be a little larger, and should still fit. */
+/**
+ * Factor by which a new shared buffer is oversized, so that a slightly larger commit can reuse it.
+ */
 const HEADROOM = 1.25;
 
-/** A buffer ends with this word, which is touched through Atomics alone. */
+/**
+ * Values of the ownership flag in the last word of each shared buffer. It is accessed only through
+ * Atomics.
+ */
 const Use = { free: 0, taken: 1 } as const;
 const USE_BYTES = 4;
 
-/** The logic thread takes rooms for rows from this pool, and any thread may give them back. */
+/**
+ * A pool of SharedArrayBuffers for the rows of commits. One thread takes buffers, and any thread
+ * may return them with `freeRows`.
+ */
 export class SharedRows {
-  /** The buffers ascend by size. */
+  /** All buffers of the pool, free or in use, ascending by size. */
   readonly #buffers: SharedArrayBuffer[] = [];
   readonly #bytesMax: number;
 
@@ -24,7 +36,10 @@ export class SharedRows {
     this.#bytesMax = bytesMax;
   }
 
-  /** Gives words of any content, which are the caller's until `freeRows`. A full pool gives plain ones. */
+  /**
+   * Returns `words` uninitialized words, which the caller owns until `freeRows`. They are unshared
+   * memory if the request is small or the pool is full.
+   */
   take(words: number): Uint32Array {
     const bytes = words * Uint32Array.BYTES_PER_ELEMENT + USE_BYTES;
     if (bytes < SHARED_BYTES_MIN) return new Uint32Array(words);
@@ -35,7 +50,10 @@ export class SharedRows {
     return new Uint32Array(buffer, 0, words);
   }
 
-  /** Free buffers are all too small, and make way if the pool is full. */
+  /**
+   * Adds a buffer of at least `bytes` to the pool, evicting free buffers (all too small) as needed.
+   * Returns null if the buffers in use leave no space.
+   */
   #add(bytes: number): SharedArrayBuffer | null {
     const size = Math.ceil((bytes * HEADROOM) / MIB) * MIB;
     const buffers = this.#buffers;
@@ -51,8 +69,8 @@ export class SharedRows {
 }
 
 /**
- * The last thread that holds the rows calls this once, and must never read them again: the next
- * commit is written over them.
+ * Returns the rows' buffer to the shared pool, if it came from there. The last thread to use the
+ * rows calls it once, and must not read them again, because the next commit overwrites them.
  */
 export function freeRows({ buffer }: Uint32Array): void {
   if (!(buffer instanceof SharedArrayBuffer)) return;

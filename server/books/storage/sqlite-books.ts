@@ -21,7 +21,7 @@ import { BooksReader } from '../read/reader.ts';
 import { SqliteBuild } from '../snapshot/build.ts';
 import { type ReadTask, SqliteReading } from '../snapshot/thread.ts';
 
-/** What the storage thread does for one unit. */
+/** The operations that the storage thread, which writes all SQLite files, offers to one unit. */
 export interface UnitStorage {
   roomForRows(words: number): Uint32Array;
   commit(batch: WriteBatch, done: (error: Error | null) => void): void;
@@ -29,12 +29,18 @@ export interface UnitStorage {
   sync(done: (error: Error | null) => void): void;
   scrub: Books['scrub'];
   holdRuns(below: number, done: () => void): void;
-  /** Adds the chunk to the next base, or prunes one step. Gives false if there is more to prune. */
+  /**
+   * One archiving step: stores `chunk` of the next archive base, or deletes some archived rows if
+   * it is null. Resolves to false if more remain to be deleted.
+   */
   archive(chunk: BooksChunk | null): Promise<boolean>;
-  /** Puts another generation of the file in force. No commit may be under way. */
+  /**
+   * Switches the unit to the completed snapshot file at the path `generation`. No commit may be in
+   * progress.
+   */
   install(generation: string, done: (error: Error | null) => void): void;
   noteCheck(corruption: string | null): LastCheck;
-  /** This is called once for each generation that is corrupt. */
+  /** Logs and counts corruption in the unit's file. It is called once per corrupt file. */
   foundCorrupt(corruption: string): void;
   isLocked(): boolean;
   close(): void;
@@ -43,36 +49,48 @@ export interface UnitStorage {
 }
 
 /**
- * Books in SQLite: the storage thread writes them, and this thread reads them over a read-only
- * connection.
+ * A unit's durable state (books) in SQLite. Writes go to the storage thread, and reads run
+ * synchronously in the calling thread, over a read-only connection.
  */
 export class SqliteBooks extends BooksReads implements Books {
   readonly unit: number;
   readonly file: string;
-  /** This changes when the books are replaced or closed. */
+  /**
+   * Counter that increases when a snapshot replaces the file, or the file is closed. Background
+   * work compares it to detect either.
+   */
   generation = 0;
-  /** True while rows behind the horizon wait to be deleted. */
+  /** Whether rows before the archive horizon are still waiting to be deleted. */
   isArchiving = false;
-  /** The epoch of the horizon that the file has, or 0. */
+  /** Epoch of the archive horizon stored in the file, or 0 if there is none. */
   horizonEpoch = 0;
   archivedIndex = 0;
-  /** Nothing is pruned while this is true. */
+  /**
+   * Whether LSM runs are pinned for a snapshot that is being sent. Archiving deletes nothing
+   * meanwhile.
+   */
   holdsRuns = false;
   readonly #clusterId: string;
-  /** This is null while the file is too corrupt to be opened. */
+  /** The read-only connection, or null while the file is too corrupt to be opened. */
   #reader: BooksReader | null = null;
   readonly #storage: UnitStorage;
-  /** The snapshot being read. `close` closes it too. */
+  /** The latest outgoing snapshot, or null. `close` closes it too. */
   #reading: SqliteReading | null = null;
   #build: SqliteBuild | null = null;
-  /** The index is kept in memory, because servers ask hundreds of units for it at once. */
+  /**
+   * The Raft log index that the file has committed. It is cached because servers query hundreds of
+   * units for it at once.
+   */
   #index = 0;
   #transferCount = 0;
   #erasedIndex = 0;
   #lastCheck: LastCheck | null;
   #state: 'idle' | 'committing' | 'installing' | 'closed' = 'idle';
 
-  /** `open` may find the file too corrupt to be opened. */
+  /**
+   * If `open` throws because the file is corrupt, construction still succeeds, with `corruption`
+   * set.
+   */
   constructor(
     unit: number,
     clusterId: string,
@@ -113,7 +131,7 @@ export class SqliteBooks extends BooksReads implements Books {
     return this.#reader;
   }
 
-  /** The file holds this many rows of transfers. */
+  /** The unit's number of transfer rows, archived ones included. */
   get transferCount(): number {
     return this.#transferCount;
   }
@@ -174,7 +192,10 @@ export class SqliteBooks extends BooksReads implements Books {
     this.#storage.scrub(done);
   }
 
-  /** True if the horizon is newer than the base. */
+  /**
+   * Whether the archive horizon is newer than the stored base (the unit's state at a horizon), so
+   * that a new base must be computed.
+   */
   get lacksBase(): boolean {
     return this.reading(() => {
       const { horizon, base } = this.reader.archive;
@@ -182,15 +203,19 @@ export class SqliteBooks extends BooksReads implements Books {
     });
   }
 
-  /** Takes a chunk of `newBase`. Throws if the books are no longer of that generation. */
+  /**
+   * Stores a chunk of the new archive base that `newBase` computes. Throws if the file was replaced
+   * or closed since `generation` was read.
+   */
   async addToBase(generation: number, chunk: BooksChunk): Promise<void> {
     this.#assertGeneration(generation);
     if (chunk.rows.length > 0) await this.#storage.archive(chunk);
   }
 
   /**
-   * Deletes some more rows, and gives true once none is left. Each step is asked for by this thread,
-   * so no read of it sees both a new base and what is deleted behind that.
+   * Deletes some archived rows, and resolves to true once none is left. This thread requests each
+   * step, so none of its reads can span both the switch to a new base and deletions behind that
+   * base.
    */
   async prune(generation: number): Promise<boolean> {
     this.#assertGeneration(generation);
@@ -231,12 +256,18 @@ export class SqliteBooks extends BooksReads implements Books {
     if (this.#state !== 'closed') this.#storage.holdRuns(below, done);
   }
 
-  /** Each `next` does some steps of `checkBooks`. The caller must close the reading. */
+  /**
+   * Starts a background corruption check (`checkBooks`). Each `next` runs one time slice of it. The
+   * caller must close the result.
+   */
   check(): SqliteReading {
     return this.read({ kind: 'check', file: this.file });
   }
 
-  /** The books in force were last read to their end at this time of the wall clock, or 0. */
+  /**
+   * Wall-clock time at which the current file last passed a check or was found corrupt, or 0 if
+   * neither happened.
+   */
   get checkedMs(): number {
     return this.#lastCheck?.endedMs ?? 0;
   }
@@ -250,14 +281,17 @@ export class SqliteBooks extends BooksReads implements Books {
   }
 
   noteCorruption(corruption: string): void {
-    // The note would land beside the next generation, or beside no file at all.
+    // The marker file would end up next to the new generation, or next to no file at all.
     if (this.#state === 'installing' || this.#state === 'closed') return;
     if (this.corruption === null) this.#storage.foundCorrupt(corruption);
     else if (!corruption.startsWith(DIFFERS)) return;
     this.#lastCheck = this.#storage.noteCheck(corruption);
   }
 
-  /** Reads in a thread of its own. The caller must close the reading. */
+  /**
+   * Starts a read task in a worker thread, and records any corruption that it finds. The caller
+   * must close the result.
+   */
   read(task: ReadTask): SqliteReading {
     const { generation } = this;
     return new SqliteReading(task, (corruption) => {
@@ -301,7 +335,7 @@ export class SqliteBooks extends BooksReads implements Books {
         this.#build = null;
         this.#lastCheck = null;
         this.#open(() => new BooksReader(this.file));
-        // A check may have begun on the former file meanwhile.
+        // A check may have started on the old file meanwhile.
         this.generation += 1;
         dropOtherGenerations(this.file);
       } catch (cause) {
@@ -321,8 +355,8 @@ export class SqliteBooks extends BooksReads implements Books {
   }
 
   /**
-   * A commit that is under way still completes and calls its `done`, unless the books are locked.
-   * `closed` resolves after it.
+   * Closes the file. A commit in progress still completes and calls its `done`, unless another
+   * program has locked the file. `closed` resolves afterwards.
    */
   close(): void {
     if (this.#state === 'closed') return;
@@ -331,8 +365,8 @@ export class SqliteBooks extends BooksReads implements Books {
     this.isArchiving = false;
     this.#reading?.close();
     this.#build?.pause();
-    // The reader must be closed before the writer: whoever closes a file last takes its WAL in, and
-    // a reader can't.
+    // Close the reader before the writer: the last connection checkpoints the WAL, and a reader
+    // can't.
     this.#reader?.close();
     this.#storage.close();
   }

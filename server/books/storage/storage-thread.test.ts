@@ -65,7 +65,7 @@ describe('open', () => {
     );
   });
 
-  test('refuses books of an older format by name, though their columns are others', async () => {
+  test('refuses books of an older format by name, although their columns differ', async () => {
     await makeBooks();
     const database = openToWrite(file());
     database.exec(`ALTER TABLE meta DROP COLUMN epoch; UPDATE meta SET format_version = 8`);
@@ -75,7 +75,7 @@ describe('open', () => {
     expect(() => verifyBooks(file(), () => {})).toThrow(message);
   });
 
-  test('refuses a database of others, and takes what is no database for corrupt', async () => {
+  test("refuses another program's database, and treats a file that is no database as corrupt", async () => {
     const database = new Sqlite(file());
     database.exec('CREATE TABLE meta_data (x)');
     database.close();
@@ -95,7 +95,7 @@ describe('open', () => {
   });
 });
 
-test('what is under way is counted until it is done', async () => {
+test('commits in progress are counted until they are done', async () => {
   const [one, two] = [thread.open(1, folder, 'c'), thread.open(2, folder, 'c')];
   const batch = new WriteBatchMaker(1).next({ accounts: 3 });
   const bytes = batch.accounts.byteLength + batch.events.byteLength;
@@ -105,7 +105,7 @@ test('what is under way is counted until it is done', async () => {
   expect(thread).toMatchObject({ pendingBatches: 0, pendingBytes: 0 });
 });
 
-test('close waits for commits under way, takes the WAL in, and ends the thread', async () => {
+test('close waits for commits in progress, checkpoints the WAL, and ends the thread', async () => {
   const books = thread.open(1, folder, 'c');
   let error: Error | null | undefined;
   books.commit(new WriteBatchMaker(1).next({ accounts: 5_000, transfers: 20_000 }), (answer) => {
@@ -158,7 +158,7 @@ describe('another program that locks the books', () => {
   }
 
   test.each(['BEGIN IMMEDIATE', 'BEGIN EXCLUSIVE'])(
-    'by %s is waited for, with a word in the log, and holds up no other unit',
+    'by %s is waited for, with a warning in the log, and delays no other unit',
     async (begin) => {
       const log = vi.fn();
       const told = new StorageThread({ log });
@@ -189,7 +189,7 @@ describe('another program that locks the books', () => {
     },
   );
 
-  test('does not keep the thread from its end', async () => {
+  test('does not keep the thread from exiting', async () => {
     const books = thread.open(1, folder, 'c');
     await lock(books.file, 'BEGIN IMMEDIATE');
     const done = vi.fn();
@@ -219,7 +219,7 @@ describe('a storage thread that dies', () => {
   });
 });
 
-describe('the room of committed rows', () => {
+describe('the shared memory of committed rows', () => {
   async function committedRoom() {
     const books = thread.open(1, folder, 'c');
     const batch = new WriteBatchMaker(1, { mix: 'plain' }).next({ accounts: 2, transfers: 1_000 });

@@ -30,46 +30,58 @@ interface Outstanding {
   readonly unit: number;
   readonly bytes: number;
   readonly done: Done;
-  /** This is called instead if the unit is closed first. */
+  /** Called instead of `done` if the unit is closed before the reply arrives. */
   readonly dropped?: (() => void) | undefined;
 }
 
 interface OpenUnit {
   readonly books: SqliteBooks;
-  /** Gives the lock back. The storage thread must have closed the file, or be dead. */
+  /**
+   * Releases the file's single-writer lock. The storage thread must have closed the file, or be
+   * dead.
+   */
   readonly release: () => void;
-  /** This is set once the file can't be written any more. */
+  /** The error after which the file can't be written any more, or null. */
   failure: Error | null;
-  /** This is set while another program has locked the file. The timer reports a lock that lasts. */
+  /**
+   * Non-null while another program has locked the file. `timer` logs a lock that lasts, and then
+   * sets `isLogged`.
+   */
   lock: { readonly timer: NodeJS.Timeout; isTold: boolean } | null;
 }
 
 export interface StorageThreadOptions {
   readonly log?: LogLine;
   /**
-   * `waitForLocks` has taken the WAL of these books in. Another program may have locked them since,
-   * which doesn't matter then.
+   * Files whose WAL `waitForLocks` has already recovered. Opening them skips that step, so it
+   * doesn't matter if another program has locked them since.
    */
   readonly takenIn?: ReadonlySet<string>;
-  /** These books of an earlier release are corrupt, as `convertAtStart` has found. */
+  /**
+   * Files of an older format that `convertAtStart` left unconverted because they are corrupt, each
+   * with its problem.
+   */
   readonly unconverted?: ReadonlyMap<string, string>;
-  /** Committed rows are handed on to the audit thread here. */
+  /** The channel through which committed rows are passed to the audit thread, or null for none. */
   readonly feed?: FeedEnd | null;
-  /** Tests give a worker here that dies. */
+  /** The worker script. Tests substitute one that dies. */
   readonly script?: URL;
-  /** Tests make commits slower with this, as `makeThrottle` says. */
+  /** Slows down commits, for tests of slow disks (`makeThrottle`). */
   readonly throttle?: Throttle | null;
 }
 
 /**
- * A lock of another program that lasts longer is reported in the log, and keeps the server from
- * leading the unit.
+ * Time after which another program's lock on a unit's file is logged, and keeps the server from
+ * leading that unit.
  */
 const LOCK_MS = 1_000;
 
-/** One thread writes the books of all units of a server. */
+/**
+ * The main thread's handle on the storage thread, the single worker that writes the SQLite files of
+ * all of a server's units.
+ */
 export class StorageThread {
-  /** So often were books found corrupt since the start. */
+  /** Number of times that a unit's file was found corrupt since startup. */
   corruptions = 0;
   readonly #worker: Worker;
   readonly #outstanding = new Map<number, Outstanding>();
@@ -83,7 +95,7 @@ export class StorageThread {
   #state: 'running' | 'closing' | 'dead' = 'running';
   #death: Error | null = null;
   readonly #log: LogLine;
-  /** A file is among these only until it is opened or deleted. */
+  /** Files whose WAL was recovered at startup. Each is removed when it is opened or deleted. */
   readonly #takenIn: Set<string>;
   readonly #unconverted: Map<string, string>;
 
@@ -118,24 +130,27 @@ export class StorageThread {
     return [...this.#units.values()].map(({ books }) => books);
   }
 
-  /** Counts the commits since the start, and the bytes that they held. */
+  /** The number of commits submitted since startup, and their total size. */
   get work(): { readonly commits: number; readonly committedBytes: number } {
     return { commits: this.#commits, committedBytes: this.#committedBytes };
   }
 
-  /** Counts the commits of all units that are posted and not done. */
+  /**
+   * Number of requests (commits, syncs and others) of all units that the storage thread has not
+   * answered yet.
+   */
   get pendingBatches(): number {
     return this.#outstanding.size;
   }
 
-  /** Counts the bytes that unfinished commits hold in memory. */
+  /** Bytes of memory held by unfinished commits. */
   get pendingBytes(): number {
     return this.#pendingBytes;
   }
 
   /**
-   * Opens `unit-<n>.sqlite`, and makes it if there is none. Throws if the file has another writer,
-   * or is not the books of this unit in this cluster and format. Blocks for a few syncs, and for
+   * Opens `unit-<n>.sqlite`, and creates it if it is missing. Throws if the file has another
+   * writer, or belongs to another unit, cluster or format. It blocks for a few syncs, and for
    * SQLite's recovery after a crash.
    */
   open(unit: number, folder: string, clusterId: string): SqliteBooks {
@@ -170,7 +185,7 @@ export class StorageThread {
         close: () => this.#post({ kind: 'close', unit }),
         closed: closed.promise,
       });
-      // There is nothing to check in new books.
+      // A new file has nothing to check.
       if (books.index() === 0) books.notePassed();
       this.#units.set(unit, { books, release, failure: null, lock: null });
       if (damage === null) this.#post({ kind: 'open', unit, file });
@@ -181,14 +196,17 @@ export class StorageThread {
     }
   }
 
-  /** Gives what is corrupt if the file can't be opened for that reason, and null if it is ready. */
+  /**
+   * Recovers the file's WAL, and creates the file if it is missing. Returns null if it is ready to
+   * open, or else a description of its corruption.
+   */
   #prepare(file: string, unit: number, clusterId: string): string | null {
     assertWritable(file);
     const unconverted = this.#unconverted.get(file);
     if (this.#unconverted.delete(file)) return unconverted!;
     try {
       if (!this.#takenIn.delete(file)) takeInWal(file);
-      // Only books that were there before have the note of a check.
+      // A check marker next to a new file means that the previous file was lost.
       if (prepareFile(file, unit, clusterId) && readLastCheck(file) !== null) {
         this.corruptions += 1;
         this.#log('error', `unit ${unit}: the books are corrupt: ${file} was empty or missing`, {
@@ -208,7 +226,10 @@ export class StorageThread {
     this.#log('error', text, { unit });
   }
 
-  /** Deletes the files of the unit's books, which must have been closed if they were open. */
+  /**
+   * Deletes all of a unit's SQLite files. If the unit was open, `close` must have been called on
+   * its books.
+   */
   async remove(unit: number, folder: string): Promise<void> {
     await this.#units.get(unit)?.books.closed;
     this.#takenIn.delete(booksFile(folder, unit));
@@ -217,8 +238,8 @@ export class StorageThread {
   }
 
   /**
-   * Waits for the commits under way, and then lets the process end. What another program's lock
-   * keeps from being written is not waited for: the log has it.
+   * Closes all files, waits for commits in progress, and stops the thread. It doesn't wait for
+   * commits blocked by another program's lock, because the Raft log has their entries.
    */
   async close(): Promise<void> {
     if (this.#state === 'running') {
@@ -268,8 +289,8 @@ export class StorageThread {
   }
 
   /**
-   * Gives the number of a message that will be answered. Gives null if the unit has failed, and
-   * tells `done` so.
+   * Registers a request to the storage thread, and returns its id. If the unit or the thread has
+   * failed, it passes the error to `done` and returns null.
    */
   #begin(unit: number, bytes: number, done: Done, dropped?: () => void): number | null {
     const failure = this.#death ?? this.#units.get(unit)?.failure ?? null;
@@ -333,7 +354,10 @@ export class StorageThread {
     open.lock = null;
   }
 
-  /** Commits that still wait for another program's lock are never answered. */
+  /**
+   * Cleans up after the storage thread has closed a unit's file. Commits still blocked by another
+   * program's lock are dropped without a reply.
+   */
   #closed(unit: number): void {
     clearTimeout(this.#units.get(unit)?.lock?.timer);
     this.#units.get(unit)?.release();
@@ -360,8 +384,8 @@ export class StorageThread {
   }
 
   /**
-   * Only the first failure of a unit counts: every later commit would follow on one that is
-   * missing.
+   * Marks a unit's file as unwritable for good, because any later commit would follow a missing
+   * one. Only the first error is kept.
    */
   #fail(unit: number, text: string): void {
     const open = this.#units.get(unit);

@@ -1,6 +1,6 @@
 /**
- * A shared word that says how many times longer commits take, for tests of slow disks. A waiting
- * thread sees a change at once.
+ * A shared word with the factor by which commits are slowed down, for tests of slow disks. Changing
+ * it wakes a waiting thread at once.
  */
 export type Throttle = Int32Array<SharedArrayBuffer>;
 
@@ -15,7 +15,10 @@ export function setSlowness(throttle: Throttle, slowness: number): void {
   Atomics.notify(throttle, 0);
 }
 
-/** Blocks the thread as long as a disk that is so much slower would have taken beyond this time. */
+/**
+ * Simulates a slow disk: after work that took `tookMs`, blocks the thread until the total time is
+ * `tookMs` times the throttle's factor.
+ */
 export function waitAsSlow(throttle: Throttle, tookMs: number): void {
   const slowness = Atomics.load(throttle, 0);
   if (slowness > 1) Atomics.wait(throttle, 0, slowness, tookMs * (slowness - 1));

@@ -9,16 +9,14 @@ import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
 import { freeRows } from './shared-rows.ts';
 import { waitAsSlow } from './throttle.ts';
 
-/**
- * The storage thread is the only writer of all books of a server. A commit blocks the thread until
- * it is done, while further messages wait in the port.
- */
+// The storage thread, the only writer of a server's SQLite books. A commit blocks the thread until
+// it is done, while further messages wait in the port.
 const port = parentPort!;
 const { throttle, feed } = workerData as StorageTask;
 const writers = new Map<number, BooksWriter>();
-/** This is the last damage that was met in each unit's file. */
+/** The last corruption error in each unit's file, by unit. */
 const corruptions = new Map<number, Error>();
-/** A file that another program has locked is tried again after this time. */
+/** Retry interval for a file that another program has locked. */
 const LOCK_POLL_MS = 50;
 
 workInBackground();
@@ -31,14 +29,14 @@ port.on('message', (message: ToStorage) => {
 });
 
 /**
- * Holds the messages for each unit whose file another program has locked. Other units continue
+ * The waiting messages of each unit whose file another program has locked. Other units continue
  * meanwhile.
  */
 const queues = new Map<number, ToStorage[]>();
 
 /**
- * Handles messages up to the first that meets a lock. That message and those after it are tried
- * again.
+ * Handles a unit's messages in order. If one finds the file locked by another program, it and the
+ * rest are queued and retried.
  */
 function work(unit: number, messages: ToStorage[]): void {
   const wasWaiting = queues.delete(unit);
@@ -61,8 +59,8 @@ function work(unit: number, messages: ToStorage[]): void {
 }
 
 /**
- * Throws `BooksLocked` while another program holds a lock that the message needs. Nothing of it is
- * done then.
+ * Executes one message. Throws `BooksLocked` if another program holds a lock that it needs, and the
+ * message can then be retried.
  */
 function handle(message: ToStorage): void {
   switch (message.kind) {
@@ -99,8 +97,8 @@ function open(unit: number, file: string): void {
     const writer = new BooksWriter(file, unit);
     writers.set(unit, writer);
     writer.shareCache(2 * writers.size);
-    // The shares change only when the number of writers has doubled, for telling every writer of
-    // every new one would take too long with hundreds of units.
+    // Resize all caches only when the number of writers has doubled. Doing it for every new writer
+    // would be too slow with hundreds of units.
     if (Number.isInteger(Math.log2(writers.size))) {
       for (const other of writers.values()) other.shareCache(2 * writers.size);
     }
@@ -165,8 +163,8 @@ function keepUpWal(unit: number, writer: BooksWriter): void {
 }
 
 /**
- * Commits are either in the file or in its WAL. A checkpoint would have to wait for readers, which
- * a sync does not.
+ * Makes all commits durable by syncing the WAL, and replies. Unlike a checkpoint, this never has to
+ * wait for readers.
  */
 function sync(id: number, file: string): void {
   try {
@@ -189,8 +187,8 @@ function scrub(unit: number, id: number): void {
 }
 
 /**
- * The commits in the WAL of the former generation go with it. This may be done twice, with the same
- * result.
+ * Switches a unit to a completed snapshot file, and reopens it. Commits in the old file's WAL are
+ * discarded with it. It is idempotent, so it can be retried after a lock.
  */
 function install({ id, unit, file, generation }: ToStorage & { kind: 'install' }): void {
   try {
@@ -223,7 +221,10 @@ function post(message: FromStorage): void {
   port.postMessage(message);
 }
 
-/** SQLite's code tells a full disk from a broken one. */
+/**
+ * Returns an error's message, prefixed with its code if it has one. SQLite's code distinguishes a
+ * full disk from a broken one.
+ */
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const code = (error as NodeJS.ErrnoException).code;

@@ -5,14 +5,14 @@ import { RunWriter } from '../runs/writer.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
 import { BooksWriter } from '../write/writer.ts';
 
-// Started by crash.test.ts: commits folds and reports the index of each that is done, until
-// somebody kills the process. At the index `last` it closes the books and must end by itself.
+// Child process of crash.test.ts: commits write batches and reports the log index of each, until it
+// is killed. At the index `last` it closes the books, and must exit by itself.
 
 export const UNIT = 6;
 export const CLUSTER = 'crash-test';
 const TRANSFERS = 2_000;
 
-/** Every process makes the same folds. */
+/** Returns the next write batch. It is deterministic, so every process gets the same batches. */
 export function nextWriteBatch(
   maker: WriteBatchMaker,
   index: number,

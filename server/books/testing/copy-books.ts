@@ -8,8 +8,8 @@ import type {
 import type { SqliteBooks } from '../storage/sqlite-books.ts';
 
 /**
- * Copies books as two servers do, but without a network, or continues an earlier copy. Gives the
- * number of bytes that were moved.
+ * Transfers a snapshot as two servers do, but without a network, or resumes an earlier one. Returns
+ * the number of bytes transferred.
  */
 export async function copyBooks(
   source: SqliteBooks,

@@ -2,8 +2,8 @@ import { writeSync } from 'node:fs';
 import { StorageThread } from '../storage/storage-thread.ts';
 import { copyBooks } from './copy-books.ts';
 
-// Started by crash.test.ts: copies books from one folder to another in small parts and reports
-// each part that is durable, until somebody kills the process.
+// Child process of crash.test.ts: transfers a snapshot from one folder to another in small parts,
+// and reports each durable part, until it is killed.
 
 export const UNIT = 6;
 export const CLUSTER = 'crash-test';

@@ -46,7 +46,10 @@ export class MadeBooks {
     this.writer = new BooksWriter(this.file, UNIT);
   }
 
-  /** Gives the path of a copy that this SQL has changed before its trees were made. */
+  /**
+   * Returns the path of a copy of the file that `sql` has changed before its Merkle trees were
+   * built, so that they don't reveal the change.
+   */
   damagedBy(sql: string): string {
     this.writer.close();
     const damaged = newFile();
@@ -55,7 +58,10 @@ export class MadeBooks {
     return damaged;
   }
 
-  /** Gives the path of a copy of these books that has begun from the file `own`. */
+  /**
+   * Transfers a snapshot of these books to a replica that starts from the file `own`, and returns
+   * the new file's path.
+   */
   async copyOver(own: string): Promise<string> {
     const file = newFile();
     const copy = await SnapshotWriter.begin({

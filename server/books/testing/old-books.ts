@@ -22,7 +22,7 @@ export function stored(name: string): Buffer {
   return name.endsWith('.br') ? brotliDecompressSync(bytes) : bytes;
 }
 
-/** Gives the path of a copy of these stored books, alone in its folder. */
+/** Returns the path of a fresh copy of the stored legacy file `name`, alone in its folder. */
 export function oldBooks(name: string): string {
   const file = booksFile(dirname(newFile()), 1);
   writeFileSync(file, stored(`${name}.sqlite.br`));

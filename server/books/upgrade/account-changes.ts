@@ -5,9 +5,10 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { type Steps, walk } from './steps.ts';
 
-// Release 0.2.0 let changes of accounts wait in account_change, where the newest one hides the
-// account's row. A change is an ACCOUNT row and a CRC-32. Accounts form groups by their handles. The
-// upper half of `place` is the group, and the lower half numbers its changes, which account_group counts.
+// Release 0.2.0 buffered changes of accounts in the table account_change, where the newest
+// overrides the account's row. A change is an ACCOUNT row and a CRC-32. Accounts are grouped by
+// handle. The high 32 bits of `place` are the group, and the low 32 number its changes, which
+// account_group counts.
 
 const TABLE = 'account_change';
 const GROUP_ACCOUNTS = 65_536;
@@ -19,7 +20,10 @@ const FOUND = `SELECT place >> 32, count(*), (max(place) & 0xffffffff) + 1 FROM 
 
 type Change = [place: bigint, account: bigint, change: Buffer, stored: Buffer | null];
 
-/** Writes the waiting changes into account_row, the oldest first. */
+/**
+ * Applies the changes of accounts that release 0.2.0 buffered in account_change to account_row,
+ * oldest first.
+ */
 export function* applyAccountChanges(file: CheckedFile): Steps {
   const { database } = file;
   const listOf = (sql: string): string =>
@@ -38,7 +42,10 @@ export function* applyAccountChanges(file: CheckedFile): Steps {
   });
 }
 
-/** Gives the row as account_row stores it, with its CRC-32 in the word of the handle. */
+/**
+ * Verifies a buffered change and the account row that it replaces. Returns the new row in stored
+ * form, with its CRC-32 in the handle's word.
+ */
 function newRow(file: CheckedFile, [place, account, change, stored]: Change): Uint32Array {
   const handle = Number(account) - 1;
   const row = change.length === ROW_BYTES + WORD_BYTES ? wordsOf(change) : null;

@@ -108,7 +108,7 @@ test.each(['13-changes', '16-pruning'])(
   },
 );
 
-describe('converted books go on', () => {
+describe('converted books keep working', () => {
   function apply(replica: Replica, subBatch: Uint32Array): number[] {
     const builder = new EntryBuilder();
     builder.add(subBatch);

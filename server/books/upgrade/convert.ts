@@ -1,15 +1,13 @@
-/**
- * This folder alone knows the books of earlier releases. They lack tables (old-schema.ts) and the
- * checksum trees. Changes of accounts may wait in a table (account-changes.ts), and indexes may be
- * tables instead of sorted runs (old-indexes.ts). The last two also occur in format 16, because
- * release 0.3.0 raised the number without moving rows.
- *
- * Transfers, events and notes are not rewritten. What is moved or replaced is checked first, so
- * damage either stops the conversion, or is still there for `verify-books` to find.
- *
- * A server converts its files at a start (storage/convert-at-start.ts). Tools that must not change
- * a file convert into temporary tables, which have no name on disk and no notes.
- */
+// Converts the SQLite files of earlier releases. Only this folder knows their formats. They have
+// fewer tables (old-schema.ts) and no Merkle trees. Changes of accounts may be buffered in a table
+// (account-changes.ts), and indexes may be tables instead of LSM runs (old-indexes.ts). The last
+// two also occur in format 16, because release 0.3.0 raised the number without moving rows.
+//
+// Transfers, events and notes are not rewritten. Whatever is moved or replaced is checked first, so
+// corruption either stops the conversion or remains for `verify-books` to find.
+//
+// A server converts its files at startup (storage/convert-at-start.ts). Tools that must not change
+// a file convert into temporary tables, which have no name on disk and contain no notes.
 
 import type { Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
@@ -24,18 +22,23 @@ import { checkOldSchema, completeSchema, readAnyMeta } from './old-schema.ts';
 import { OLD_NAMES } from './old-tables.ts';
 import { countRows, type Progress, type Steps, type Target } from './steps.ts';
 
+/** Whether a unit's SQLite file has an older format, and must be converted before use. */
 export function needsConversion(database: Database): boolean {
   return readAnyMeta(database).formatVersion < FORMAT_VERSION;
 }
 
-/** Gives the tables of the file whose rows are moved or overwritten. */
+/** Returns the names of the file's tables whose rows a format conversion moves or overwrites. */
 export function oldTables(database: Database): string[] {
   const has = database.prepare('SELECT 1 FROM main.sqlite_schema WHERE name = ?');
   const tables = ['transfer_id', ...OLD_NAMES].filter((table) => has.get(table));
   return countRows(database, 'account_change') > 0 ? [...tables, 'account_row'] : tables;
 }
 
-/** The caller must be in a transaction, and must roll back after an error. */
+/**
+ * Converts an older file to the current format, in place ('main') or into temporary tables
+ * ('temp'), and yields progress. The caller must be in a transaction, and must roll back after an
+ * error.
+ */
 export function* convert(database: Database, target: Target): Steps {
   const file = new CheckedFile(database.name, { open: () => database });
   const meta = readAnyMeta(database);
@@ -61,7 +64,11 @@ export function* convert(database: Database, target: Target): Steps {
   writeMeta(database, { ...meta, formatVersion: FORMAT_VERSION });
 }
 
-/** Emptying a whole table writes hardly a page, so the few burnt ids are set aside and put back. */
+/**
+ * Drops the legacy tables, and leaves only the failed ids in transfer_id. These few are set aside
+ * and put back, because emptying a whole table writes hardly any pages. A temporary conversion only
+ * shadows transfer_id.
+ */
 function emptyOldTables(database: Database, target: Target): void {
   const burnt = 'SELECT * FROM main.transfer_id WHERE burnt <> 0';
   if (target === 'temp') {
@@ -76,8 +83,9 @@ function emptyOldTables(database: Database, target: Target): void {
 }
 
 /**
- * Makes older books look converted to this connection, which may be read-only. If another program
- * writes the file, that holds only within the caller's transaction.
+ * Makes a file of an older format look converted to this connection, which may be read-only, by
+ * means of temporary tables. If another program writes the file, that holds only within the
+ * caller's transaction.
  */
 export function convertTemporarily(database: Database, onProgress: (now: Progress) => void): void {
   database.transaction(() => {
@@ -85,13 +93,19 @@ export function convertTemporarily(database: Database, onProgress: (now: Progres
   })();
 }
 
-/** Lets temporary tables grow beyond memory, into TMPDIR. Call this before the first is made. */
+/**
+ * Lets the connection's temporary tables spill to TMPDIR, and returns it. Call it before the first
+ * is created.
+ */
 export function withTempFiles(database: Database): Database {
   database.pragma('temp_store = FILE');
   return database;
 }
 
-/** Wraps a way to open the books of a stopped server, so that they may be of any release. */
+/**
+ * Wraps a function that opens a stopped server's SQLite file, so that a file of an older format is
+ * converted in temporary tables and stays unchanged.
+ */
 export function converting(open: (file: string) => Database): (file: string) => Database {
   return (file) => {
     const database = open(file);
@@ -107,7 +121,10 @@ export function converting(open: (file: string) => Database): (file: string) => 
   };
 }
 
-/** The one row of account_span told which entries account_block must have. */
+/**
+ * Checks that account_block has exactly the range of entries that the legacy table account_span
+ * records.
+ */
 function checkSpan(file: CheckedFile): void {
   const { first, next } = readSpan(file.database);
   const sql = 'SELECT next - first = ? AND first IN (?, next) FROM account_span';

@@ -37,7 +37,7 @@ function open(file: string): Sqlite.Database {
 
 const flush = (database: Sqlite.Database): unknown => database.pragma('wal_checkpoint(TRUNCATE)');
 
-describe('a conversion hides no damage', () => {
+describe('a conversion hides no corruption', () => {
   const CHANGED = 'rowid = (SELECT account FROM account_change)';
   test.each([
     ['13', 'transfer_id', ['id'], 'burnt = 0'],

@@ -28,10 +28,10 @@ import {
 import { RunWriter } from '../runs/writer.ts';
 import { type Steps, type Target, walk } from './steps.ts';
 
-// Before sorted runs, each index was a table. Its key has the order of the index, and its entries
-// are older than those of any run. So one pass makes each table the oldest run of its index.
+// In older formats each index is a table, already in key order, whose entries are older than those
+// of any LSM run. So one pass turns each table into the oldest run of its index.
 
-/** From this format on, new entries went into sorted runs. */
+/** The first file format that writes new index entries to LSM runs instead of tables. */
 const RUNS_FORMAT = 14;
 const SCANNED_ROWS = 65_536;
 
@@ -46,7 +46,10 @@ export function* moveIndexes(file: CheckedFile, meta: Meta, target: Target): Ste
   runs.save(meta.transferCount);
 }
 
-/** transfer_id had the ids of transfers too, with 0 in `burnt`. */
+/**
+ * Copies the ids of booked transfers from the table transfer_id, where older formats store them
+ * with `burnt` = 0, into an LSM run.
+ */
 function moveIds(file: CheckedFile, runs: RunWriter): Steps {
   const table = 'transfer_id';
   const append = appender(file, table, runs, IDS);
@@ -66,7 +69,10 @@ function moveIds(file: CheckedFile, runs: RunWriter): Steps {
   });
 }
 
-/** A row of transfer_id_run has ids and timestamps with their lowest words first, and a CRC-32. */
+/**
+ * Copies the legacy table transfer_id_run into an LSM run. Each of its rows has little-endian (id,
+ * timestamp) pairs, then a CRC-32.
+ */
 function moveIdRuns(file: CheckedFile, runs: RunWriter): Steps {
   const table = 'transfer_id_run';
   const append = appender(file, table, runs, IDS);
@@ -89,7 +95,10 @@ function moveIdRuns(file: CheckedFile, runs: RunWriter): Steps {
   });
 }
 
-/** history.balances has the last words of a HISTORY row, and the CRC-32 of the whole row. */
+/**
+ * Copies the legacy table `history` into an LSM run. Its column `balances` has the last words of a
+ * HISTORY row, then the CRC-32 of the whole row.
+ */
 function moveHistory(file: CheckedFile, runs: RunWriter): Steps {
   const table = 'history';
   const append = appender(file, table, runs, HISTORY);
@@ -118,7 +127,10 @@ function moveHistory(file: CheckedFile, runs: RunWriter): Steps {
   });
 }
 
-/** user_data had entries for the far sides of crossings too, which the runs must not have. */
+/**
+ * Copies the legacy table user_data into LSM runs. It leaves out the entries for the credit sides
+ * of cross-unit transfers, which the runs must not have.
+ */
 function* moveUserData(file: CheckedFile, runs: RunWriter, meta: Meta, target: Target): Steps {
   const { database } = file;
   const table = 'user_data';
@@ -152,7 +164,10 @@ function* moveUserData(file: CheckedFile, runs: RunWriter, meta: Meta, target: T
   database.exec('DROP TABLE far_side');
 }
 
-/** Fills the table far_side with the keys that such rows up to `last` have in user_data. */
+/**
+ * Fills the scratch table far_side with the user data keys of the credit-side rows of cross-unit
+ * transfers, up to the row timestamp `last`.
+ */
 function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint): Steps {
   const stored = new StoredRows(file);
   const insert = file.database.prepare('INSERT INTO far_side VALUES (?, ?, ?)');
@@ -174,7 +189,10 @@ function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint)
   }
 }
 
-/** The values are big-endian. No checksum covers them, so a wrong one stays wrong in the run. */
+/**
+ * Converts legacy rows (big-endian value, timestamp) to LSM index entries. No checksum covers them,
+ * so a wrong value is carried over.
+ */
 function entriesOf(
   file: CheckedFile,
   table: string,
@@ -199,7 +217,10 @@ function entriesOf(
   return entries;
 }
 
-/** Gives a function that appends entries to a new oldest run, once it has checked their order. */
+/**
+ * Returns a function that appends entries to a new, oldest LSM run of `index`, and throws if they
+ * don't ascend strictly.
+ */
 function appender(
   file: CheckedFile,
   table: string,

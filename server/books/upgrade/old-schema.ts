@@ -6,7 +6,10 @@ import { objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
 import { OLD_TABLES } from './old-tables.ts';
 import type { Target } from './steps.ts';
 
-/** Has the CRC-32 of the `objectsOf` each earlier format. Each has only added tables and changed views. */
+/**
+ * The CRC-32 of the schema (`objectsOf`) of each earlier file format, by version. These formats
+ * differ only by added tables and changed views.
+ */
 const SCHEMA_CRCS: ReadonlyMap<number, number> = new Map([
   [10, 1_357_071_779],
   [11, 1_949_675_012],
@@ -17,15 +20,23 @@ const SCHEMA_CRCS: ReadonlyMap<number, number> = new Map([
   [16, 131_332_909],
 ]);
 
-/** Does `readMeta` for books of any release so far. */
+/**
+ * Reads the row of the table `meta` from a file of the current format or any supported earlier one.
+ */
 export function readAnyMeta(database: Database): Meta {
   return readMeta(database, [...SCHEMA_CRCS.keys(), FORMAT_VERSION]);
 }
 
-/** The books are sound, but for a table, index or view that somebody has added. */
+/**
+ * Error for a file whose schema is intact, except for a table, index or view that somebody has
+ * added.
+ */
 export class AddedObject extends BooksDamage {}
 
-/** Throws unless tables, indexes and views are exactly those of this format. */
+/**
+ * Throws unless the file's tables, indexes and views are exactly those of the earlier format
+ * `format`.
+ */
 export function checkOldSchema(database: Database, file: string, format: number): void {
   const known = withOldTables(objectsOf);
   const found = [...objectsOf(database)];
@@ -42,8 +53,9 @@ function withOldTables<T>(use: (model: Database) => T): T {
 }
 
 /**
- * Adds the tables and indexes that the file lacks, and gives it today's views. A temporary
- * conversion needs no views, but copies of the tables that it will change.
+ * Creates the tables and indexes that an older file is missing, and replaces its views with the
+ * current ones. A temporary conversion skips the views, and makes temporary copies of the tables in
+ * `changed`.
  */
 export function completeSchema(
   database: Database,
@@ -72,7 +84,7 @@ export function completeSchema(
   database.exec('UPDATE run_list SET transfer_count = (SELECT transfer_count FROM meta)');
 }
 
-/** Some tables have one row from the beginning. */
+/** Copies a table's initial row, if it has one, from the empty `model` database. */
 function copyFirstRow(model: Database, database: Database, table: string): void {
   const row = model.prepare(`SELECT * FROM ${table}`).raw().get() as unknown[] | undefined;
   if (row) database.prepare(`INSERT INTO ${table} VALUES (${row.map(() => '?').join()})`).run(row);

@@ -1,4 +1,7 @@
-/** Earlier formats have some of these tables. A conversion moves their rows, and drops them. */
+/**
+ * Schema of the legacy tables, some of which each earlier file format has. A conversion moves their
+ * rows, and drops them.
+ */
 export const OLD_TABLES = `
   CREATE TABLE user_data (
     bits INTEGER NOT NULL,

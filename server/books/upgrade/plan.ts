@@ -8,20 +8,23 @@ import { hasSchema, type Meta } from '../file/schema.ts';
 import { needsConversion, oldTables } from './convert.ts';
 import { checkOldSchema, readAnyMeta } from './old-schema.ts';
 
-/** One core converts about this many bytes of old tables in a second. */
+/** Estimated speed at which one core converts legacy tables. */
 const BYTES_A_SECOND = 10e6;
-/** What replaces an old table takes at most this many times its bytes. */
+/** Upper bound for the size of a legacy table's replacement, as a multiple of that table's size. */
 const GROWTH_MAX = 1.25;
-/** It computes the checksums of about this many bytes of the books in a second, and verifies them. */
+/** Estimated speed at which a conversion builds the Merkle trees of a file and verifies it. */
 const CHECKED_BYTES_A_SECOND = 10e6;
-/** The checksum trees take about this share of books that are full of notes, and less of most others. */
+/**
+ * Size of the Merkle trees as a fraction of the file, for a file full of transfer notes. Most
+ * others need less.
+ */
 const TREES_SHARE = 0.1;
 const MIB = 1 << 20;
 
 const TABLE_BYTES = `SELECT pgsize FROM dbstat WHERE name = ? AND aggregate = TRUE`;
 
 export interface ConversionPlan {
-  /** Only these books need a conversion. */
+  /** The files that need a format conversion, each with its `meta` row. */
   readonly books: readonly { readonly file: string; readonly meta: Meta }[];
   readonly seconds: number;
   readonly neededBytes: number;
@@ -29,9 +32,9 @@ export interface ConversionPlan {
 }
 
 /**
- * Tells what it takes to convert those of the files that exist. They share one file system. Throws
- * `books_rotten` if a file is no database, or its schema is not that of its format. With `onError`
- * such a file is left out instead.
+ * Estimates the time and disk space for converting those of `files` that exist and have an older
+ * format. They must be on one file system. Throws `books_rotten` if a file is not a database, or
+ * its schema is wrong for its format. With `onError`, such a file is reported and left out instead.
  */
 export function planConversion(
   files: readonly string[],
@@ -53,13 +56,16 @@ export function planConversion(
   return {
     books,
     seconds: Math.ceil(sum(books.map(({ seconds }) => seconds))),
-    // Each file may grow, and the one under way has its new pages in the WAL too.
+    // Every file may grow, and the one being converted has its new pages in the WAL too.
     neededBytes: Math.ceil(sum(growths) + Math.max(0, ...growths)),
     freeBytes: disk ? disk.bavail * disk.bsize : 0,
   };
 }
 
-/** Gives null if there is enough free space. */
+/**
+ * Returns an error message if the disk has too little free space for the planned conversion, and
+ * otherwise null.
+ */
 export function lackOfSpace({ neededBytes, freeBytes }: ConversionPlan): string | null {
   if (freeBytes >= neededBytes) return null;
   const [needed, free] = [Math.ceil(neededBytes / MIB), Math.floor(freeBytes / MIB)];

@@ -2,12 +2,12 @@ import type { Database } from 'better-sqlite3';
 import { BooksDamage } from '../file/checksums/damage.ts';
 
 /**
- * A conversion writes into the file itself, or into temporary tables. SQLite looks among those
- * first, so they hide the tables of the file from all readers of that connection.
+ * Where a format conversion writes: into the file itself, or into temporary tables. SQLite resolves
+ * names in `temp` first, so these shadow the file's tables for that connection.
  */
 export type Target = 'main' | 'temp';
 
-/** A step of a conversion reports how many of its rows are done. `total` is 0 if it can't tell. */
+/** Progress of one step of a format conversion, in rows. `total` is 0 if it is unknown. */
 export interface Progress {
   readonly step: string;
   readonly done: number;
@@ -16,10 +16,12 @@ export interface Progress {
 
 export type Steps = Generator<Progress, void>;
 
-/** This many rows fill whole segments of a sorted run. */
+/**
+ * Default number of rows per read of a legacy table, chosen to fill whole segments of an LSM run.
+ */
 const PAGE_ROWS = 20_480;
 
-/** Gives 0 if the file has no such table. */
+/** Returns the number of rows in a table of the file, or 0 if there is no such table. */
 export function countRows(database: Database, table: string): number {
   const has = database.prepare('SELECT 1 FROM main.sqlite_schema WHERE name = ?').get(table);
   return has ? (database.prepare(`SELECT count(*) FROM main.${table}`).pluck().get() as number) : 0;
@@ -27,14 +29,16 @@ export function countRows(database: Database, table: string): number {
 
 export interface Walk<Row> {
   readonly table: string;
-  /** The columns of the table's key, which come first in each row. */
+  /** The table's key columns, comma-separated. They come first in each row. */
   readonly key: string;
   readonly columns: string;
   readonly pageRows?: number;
   readonly take: (rows: Row[]) => void;
 }
 
-/** Hands all rows of a table to `take`, page by page in the order of their key. */
+/**
+ * Passes all rows of a table to `take`, in batches in key order, and yields progress after each.
+ */
 export function* walk<Row extends unknown[]>(
   database: Database,
   { table, key, columns, pageRows = PAGE_ROWS, take }: Walk<Row>,

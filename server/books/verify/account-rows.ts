@@ -16,12 +16,16 @@ import { hexWord } from './words.ts';
 
 const ROW_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
 const TABLE = 'account_row';
-/** The id of the account being checked, as its column stores it. */
+/**
+ * Scratch buffer for the id of the account being checked, big-endian as in the column
+ * account_row.id.
+ */
 const OWN_ID = new Uint32Array(4);
 const OWN_ID_BYTES = Buffer.from(OWN_ID.buffer);
 
 /**
- * Reads the ids and flags of all accounts. Balances start at zero, for the rows are to give them.
+ * Loads the ids and flags of all accounts for verification. Balances start at 0, because replaying
+ * the transfer rows computes them.
  */
 export function loadAccounts(file: CheckedFile, onChunk: (done: number) => void): VerifiedAccounts {
   const count = file.database.prepare('SELECT count(*) FROM account_row').pluck();
@@ -43,7 +47,8 @@ export function loadAccounts(file: CheckedFile, onChunk: (done: number) => void)
 }
 
 /**
- * Compares the balances and links that the transfer rows give with those that the accounts have.
+ * Compares each stored account with the state computed by replaying the transfer rows. Throws at
+ * the first difference.
  */
 export function compareAccounts(
   file: CheckedFile,
@@ -62,7 +67,10 @@ export function compareAccounts(
   }
 }
 
-/** Adds the stored number of rows to the count of each account that a base has. */
+/**
+ * Adds the stored row count of each account that existed at the archive base to its computed count.
+ * The caller then subtracts the later rows, to get the count at the base.
+ */
 export function countRows(file: CheckedFile, accounts: VerifiedAccounts): void {
   const balances = new NewestBalances(file, accounts.count);
   let handle = 0;
@@ -74,7 +82,10 @@ export function countRows(file: CheckedFile, accounts: VerifiedAccounts): void {
   }
 }
 
-/** Yields the rows of account_row in the order of their handles, after checking each. */
+/**
+ * Yields the rows of account_row in chunks, in order, after checking each row's position, length,
+ * CRC-32 and id.
+ */
 function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
   const next = file.database
     .prepare(
@@ -103,7 +114,10 @@ function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
   }
 }
 
-/** The stored row has its CRC-32 in the word of the handle. This puts the handle back. */
+/**
+ * Checks a stored account row's CRC-32, which is in its handle's word, and its `id` column.
+ * Restores the handle in that word.
+ */
 function checkRow(rows: Uint32Array, at: number, handle: number, id: Uint8Array): void {
   const crc = rows[at + AccountRowWord.handle]!;
   rows[at + AccountRowWord.handle] = handle;

@@ -13,11 +13,13 @@ import { u64Of } from '../file/columns.ts';
 import { differ } from './difference.ts';
 import { firstUnequal, idText, u128At } from './words.ts';
 
-/** The state that is computed for each account from its transfer rows takes this many words. */
+/**
+ * Size in words of the state that verification computes for each account from its transfer rows.
+ */
 const STATE_WORDS = 25;
 const Word = {
   id: 0,
-  /** The balances have BALANCES_WORDS words, in the order of the account's record. */
+  /** Offset of the 4 balances (BALANCES_WORDS words), ordered as in an account's record. */
   balances: 4,
   latest: 20,
   count: 22,
@@ -29,7 +31,7 @@ const TABLE = 'account_row';
 const Closing = { unknown: 0, closed: 1, open: 2 } as const;
 const NAMES = ['debits_pending', 'debits_posted', 'credits_pending', 'credits_posted'] as const;
 
-/** Gives the place of each balance within BALANCES_WORDS. */
+/** Word offset of each 128-bit balance within an account's 4 balances. */
 export const Column = {
   debitsPending: 0,
   debitsPosted: 4,
@@ -38,18 +40,21 @@ export const Column = {
 } as const;
 
 /**
- * The computed states of all accounts of a unit by handle. Typed arrays keep them at 112 bytes
- * each.
+ * The states of all of a unit's accounts, as verification recomputes them from the transfer rows.
+ * Typed arrays keep them at about 112 bytes each.
  */
 export class VerifiedAccounts {
   readonly #states: Uint32Array;
   /**
-   * A hash table from ids to handles, at most half full. A cell holds the handle + 1, or 0 if it is
-   * free.
+   * Open-addressing hash table from account id to handle (index), at most half full. A cell holds
+   * the handle + 1, or 0 if it is free.
    */
   readonly #cells: Uint32Array;
   #count = 0;
-  /** The first so many accounts may have rows up to this timestamp that are gone. */
+  /**
+   * Extent of the archive base: the first `accounts` accounts may have had rows, up to the
+   * timestamp `row`, that are deleted.
+   */
   #base = { accounts: 0, row: 0n };
 
   constructor(countMax: number) {
@@ -61,7 +66,7 @@ export class VerifiedAccounts {
     return this.#count;
   }
 
-  /** Adds the account of this row with balances of zero. */
+  /** Adds the account in the row at `at`, with balances of 0. Throws if its id is a duplicate. */
   add(rows: Uint32Array, at: number): void {
     const handle = this.#count;
     const state = handle * STATE_WORDS;
@@ -75,19 +80,25 @@ export class VerifiedAccounts {
     this.#count += 1;
   }
 
-  /** Gives the next account the balances of its state at a base, which ends with that row. */
+  /**
+   * Sets an account's starting balances from its state in the archive base, whose last row has the
+   * timestamp `row`. Call it in order of handles.
+   */
   startFrom(handle: AccountHandle, states: Uint32Array, at: number, row: bigint): void {
     const from = at + StateWord.balances;
     this.balances(handle).set(states.subarray(from, from + BALANCES_WORDS));
     this.#base = { accounts: handle + 1, row };
   }
 
-  /** A base does not say how many rows an account had, so that is worked out backwards. */
+  /**
+   * Adjusts the row count of an account that existed at the archive base, and ignores others. The
+   * base doesn't store the count, so it is derived as the final count minus the later rows.
+   */
   addToCount(handle: AccountHandle, count: number): void {
     if (handle < this.#base.accounts) this.#states[handle * STATE_WORDS + Word.count]! += count;
   }
 
-  /** Gives the handle of the account with this id, or -1. */
+  /** Returns the handle (index) of the account whose id is at `words[at]`, or -1. */
   find(words: Uint32Array, at: number): AccountHandle {
     return (this.#cells[this.#cellOf(words, at)]! - 1) as AccountHandle;
   }
@@ -97,8 +108,8 @@ export class VerifiedAccounts {
   }
 
   /**
-   * Adds an amount to a balance, or subtracts it if `sign` is -1. Gives false if the balance would
-   * leave its range.
+   * Adds the 128-bit amount at `words[at]` to a balance, or subtracts it if `sign` is -1. Returns
+   * false on overflow or underflow.
    */
   post(
     handle: AccountHandle,
@@ -139,7 +150,10 @@ export class VerifiedAccounts {
     return isUnknown && u64Of(timestampLo, timestampHi) <= this.#base.row;
   }
 
-  /** Counts one more row of the account. Gives true if the history must have an entry for it. */
+  /**
+   * Records the account's next row, by its timestamp. Returns true if the balance history must have
+   * an entry for that row.
+   */
   advance(handle: AccountHandle, timestampLo: number, timestampHi: number): boolean {
     const state = handle * STATE_WORDS;
     this.#states[state + Word.latest] = timestampLo;
@@ -149,13 +163,16 @@ export class VerifiedAccounts {
     return everyRow || this.#states[state + Word.count]! % HISTORY_EVERY === 0;
   }
 
-  /** Gives a view of the four balances as they are now. */
+  /** Returns a live view of the account's 4 computed balances. */
   balances(handle: AccountHandle): Uint32Array {
     const from = handle * STATE_WORDS + Word.balances;
     return this.#states.subarray(from, from + BALANCES_WORDS);
   }
 
-  /** Compares the stored row of the account with the computed state. */
+  /**
+   * Throws unless the stored account row at `at` matches the computed balances, latest row, row
+   * count and `closed` flag.
+   */
   compare(handle: AccountHandle, rows: Uint32Array, at: number): void {
     const { debitsPending } = AccountWord;
     const state = handle * STATE_WORDS;
@@ -182,7 +199,10 @@ export class VerifiedAccounts {
     differ(TABLE, `${this.name(handle)} flags`, text(closing), text(found));
   }
 
-  /** Gives the cell that has the id, or the free cell where it belongs. */
+  /**
+   * Returns the hash table cell that holds the id at `words[at]`, or the free cell where it belongs
+   * (linear probing).
+   */
   #cellOf(words: Uint32Array, at: number): number {
     const mask = this.#cells.length - 1;
     for (let cell = hash(words, at) & mask; ; cell = (cell + 1) & mask) {

@@ -26,8 +26,9 @@ import { rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 
 /**
- * Checks the base and all that is kept behind it, and gives the accounts the balances that they had
- * there. What waits to be deleted is not looked at.
+ * Verifies the archive base (the unit's state at the archive horizon) and the older rows that
+ * archiving keeps, and starts `accounts` at the base's balances. Rows waiting to be deleted are
+ * ignored.
  */
 export function checkBase(
   file: CheckedFile,
@@ -70,7 +71,10 @@ export function checkBase(
   mustEqual('kept_row', 'number of rows', entries, count.pluck().get(horizon.row) as number);
 }
 
-/** Checks that each row is found as it must be, and counts their entries in kept_row. */
+/**
+ * Checks that each transfer row kept by archiving has its pending state and index entries. Returns
+ * the number of their entries in kept_row.
+ */
 function checkRows(
   file: CheckedFile,
   reader: RowReader,
@@ -99,7 +103,10 @@ function checkRows(
   return entries.length;
 }
 
-/** With a stale state, a hold that the row at `at` has ended could end again. */
+/**
+ * If the row at `at` posts, voids or expires a pending transfer, checks that its state is not still
+ * pending. With a stale state it could be resolved twice.
+ */
 function checkResolved(reader: RowReader, rows: Uint32Array, at: number): void {
   if (!isExpiry(rows, at) && !resolvesPending(rows, at)) return;
   const id = at + (isExpiry(rows, at) ? TransferWord.id : TransferWord.pendingId);

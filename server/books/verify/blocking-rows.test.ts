@@ -13,7 +13,7 @@ import { bless } from '../testing/bless.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyBooks } from './verify.ts';
 
-test('books and their copy give the blocks that stand, and verify finds a wrong entry', async () => {
+test('books and their snapshot load the account blocks in force, and verify finds a wrong entry', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-verify-blocks-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = booksFile(folder, 1);

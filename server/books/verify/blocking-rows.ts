@@ -5,7 +5,10 @@ import { mustEqual } from './difference.ts';
 
 const TABLE = 'blocking_row';
 
-/** Checks that the index has every block and nothing else, since a lost entry would lift a block. */
+/**
+ * Verifies that the index blocking_row lists exactly the transfers that block (freeze) an account.
+ * A lost entry would lift a block.
+ */
 export class BlockingCheck {
   readonly #stored: readonly bigint[];
   #count = 0;

@@ -15,31 +15,38 @@ import { BLOCK_ROWS_MAX } from '../file/row-block.ts';
 import { StoredRows, TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import { differ } from './difference.ts';
 
-/** So many rows stay in the processor's cache while one check after the other reads them. */
+/**
+ * Number of transfer rows verified at a time, few enough to stay in the processor's cache while
+ * each check reads them.
+ */
 const CHUNK_ROWS = 4_096;
 
 /**
- * Gives the timestamp after which rows are checked. Without a base that is below every integer key, so
- * that a row with an impossible timestamp is found too.
+ * Returns the row timestamp after which transfers are verified: the end of the archive base.
+ * Without a base it is the lowest 64-bit integer, so that a row with an impossible timestamp is
+ * found too.
  */
 export function checkedAfter(file: CheckedFile): bigint {
   return new BaseReader(file.database).base?.horizon.row ?? -(2n ** 63n);
 }
 
-/** A run of transfer rows in the order of their timestamps. */
+/** A batch of consecutive transfer rows to verify, in timestamp order. */
 export interface RowChunk {
-  /** These are valid until the next chunk is read. */
+  /** The packed transfer rows, valid until the next chunk is read. */
   readonly rows: Uint32Array;
-  /** This is their `transfersSum`. */
+  /** Sum of the rows' CRC-32s, as `transfersSum` computes it. */
   readonly sum: number;
   /**
-   * Maps the offset of a post or a void in `rows` to the row of the pending transfer that it
-   * resolves.
+   * Maps the offset in `rows` of each post or void to the row of the pending transfer that it
+   * resolves. `PendingCheck` fills it.
    */
   readonly resolves: Map<number, Uint32Array>;
 }
 
-/** Yields the transfer rows after the base in time order, after checking each by itself. */
+/**
+ * Yields the transfer rows after the archive base in chunks, oldest first, after checking each row
+ * on its own.
+ */
 export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
   const stored = new StoredRows(file);
   const all = new Uint32Array((CHUNK_ROWS + BLOCK_ROWS_MAX) * TRANSFER_ROW_WORDS);
@@ -47,7 +54,7 @@ export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
     let [end, sum] = [0, 0];
     file.reading('transfer_row', () => {
       for (const [key, , block] of stored.valuesAfter(after)) {
-        // Only the block in which the base ends has rows to leave out.
+        // Only the block in which the archive base ends has rows to skip.
         const begin = end === 0 ? block.countBefore(after + 1n) : 0;
         block.copyRows(begin, block.count - begin, all, end);
         const from = end;
@@ -65,7 +72,8 @@ export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
 }
 
 /**
- * Names of rows are made only for a difference, for making one costs more than checking the row.
+ * Checks that an unchained local transfer or reservation has its own timestamp as its row
+ * timestamp. The row's name is built only on failure, because that costs more than the check.
  */
 function checkRow(rows: Uint32Array, at: number): void {
   const leg = rowKindOf(rows, at);
@@ -81,7 +89,7 @@ export function rowName(rows: Uint32Array, at: number): string {
   return `row ${BigInt.asIntN(64, u64At(rows, at + TransferRowWord.rowTimestamp))}`;
 }
 
-/** Gives the offsets of the rows for which `wanted` is true. */
+/** Returns the word offsets of the chunk's rows for which `wanted` is true. */
 export function offsetsOf(
   { rows }: RowChunk,
   wanted: (rows: Uint32Array, at: number) => boolean,

@@ -22,7 +22,10 @@ import { checkedAfter, recordOf, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import { firstUnequal } from './words.ts';
 
-/** A decision with this status has credited an account. */
+/**
+ * The status `created`. In the decision on a cross-unit transfer, it means that this unit has
+ * booked its side.
+ */
 const CREATED = 0xffff_ffff;
 
 interface Hold {
@@ -31,22 +34,28 @@ interface Hold {
 }
 
 /**
- * Checks that the tables of crossings agree with the transfer rows:
- * - Open crossings are the holds that nothing has settled, and ends of pending transfers that the
- *   far unit may not know.
- * - Each hold and each such end took one sequence of its channel. A channel also counts the
- *   sequences that left no row.
+ * Verifies the tables of cross-unit transfers (crossings) against the transfer rows:
+ * - The open crossings that have rows are the unsettled reservations, and the posts, voids and
+ *   expiries that the other unit may not know yet.
+ * - Each of these took one sequence number on its channel to the other unit. A channel also counts
+ *   the sequence numbers that left no row.
  */
 export class CrossingCheck {
   readonly #file: CheckedFile;
   readonly #rows: RowReader;
-  /** Rows up to here may be gone, and so can't be compared with anything. */
+  /**
+   * Row timestamp up to which archiving may have deleted rows, so that nothing can be compared with
+   * them.
+   */
   readonly #after: bigint;
-  /** Maps the row timestamp of each unsettled hold to the hold. */
+  /** The reservations of cross-unit transfers that no later row has settled, by row timestamp. */
   readonly #open = new Map<bigint, Hold>();
-  /** Counts the crossings to each far unit. */
+  /** Number of outgoing cross-unit transfers that the rows show, by destination unit. */
   readonly #opened = new Map<number, number>();
-  /** Crossings have gone to these units, or come from them. */
+  /**
+   * The other units of all unchained cross-unit transfers seen. Each must have a row in the table
+   * `channel`.
+   */
   readonly #otherUnits = new Set<number>();
 
   constructor(file: CheckedFile) {
@@ -55,11 +64,11 @@ export class CrossingCheck {
     this.#rows = new RowReader(file);
   }
 
-  /** Takes one row of any leg. */
+  /** Accounts for one transfer row of any kind. Call it for every row, in order. */
   check(rows: Uint32Array, at: number): void {
     const leg = rowKindOf(rows, at);
     const otherUnit = rows[at + TransferRowWord.kind]! >>> 16;
-    // A chain has a path of its own through the units, without a channel between each two of them.
+    // A chain takes its own route through the units, so two of its units need not share a channel.
     if (otherUnit !== 0 && !isChained(rows, at)) this.#otherUnits.add(otherUnit);
     const endsPending =
       leg === RowKind.debitSide && resolvesPending(rows, at) && !isChained(rows, at);
@@ -92,7 +101,10 @@ export class CrossingCheck {
     this.#open.delete(timestamp);
   }
 
-  /** Checks the channels and gives them by the number of the other unit. */
+  /**
+   * Verifies the table `channel` (the sequence numbers of cross-unit transfers per peer unit), and
+   * returns its rows by that unit's number.
+   */
   #channels(): Map<number, Uint32Array> {
     const channels = new Map<number, Uint32Array>();
     for (const { key, row } of this.#rowsOf('channel', ['other_unit'], CHANNEL_ROW_WORDS)) {
@@ -122,7 +134,7 @@ export class CrossingCheck {
       const last = u64At(channel, ChannelRowWord.lastSequence);
       if (sequence > last) differ('opened', name, `a sequence up to ${last}`, sequence);
       const kind = row[OpenRowWord.kindAndFlags]! & 0xffff;
-      // No row shows members of a chain and earmarked transfers before they are booked.
+      // Chain members and earmarked transfers have no row until they are booked.
       if (isMember(kind) || kind === CrossingKind.earmarked) continue;
       const timestamp = u64At(row, OpenRowWord.record + TransferWord.timestamp);
       if (timestamp <= this.#after) continue;
@@ -144,7 +156,8 @@ export class CrossingCheck {
   }
 
   /**
-   * Checks that this unit has booked the end of a pending transfer that it reports to the far unit.
+   * Checks that this unit has booked the post, void or expiry that the open cross-unit transfer
+   * `opened` reports to the other unit.
    */
   #checkEnd(opened: Uint32Array, name: string): void {
     const record = opened.subarray(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
@@ -180,7 +193,10 @@ export class CrossingCheck {
     mustEqual('meta', 'decision_count', count, decisionCount);
   }
 
-  /** Gives all rows of a small table in the order of its key, after checking each by itself. */
+  /**
+   * Returns all rows of a table of delta-encoded blocks in key order, each with its key as text.
+   * Throws if a block fails its CRC-32.
+   */
   #rowsOf(
     table: string,
     keys: readonly string[],
@@ -195,7 +211,8 @@ export class CrossingCheck {
       const rows = unpackDeltas(values.at(-1) as Uint8Array, rowWords);
       const name = `(${columns}) ${key.join(', ')}`;
       if (rows === null) differ(table, name, 'a row that fits its CRC-32', 'one that fails it');
-      // A block has the key of its last row, and the sequences before that count up to it.
+      // A block is stored under the key of its last row, and its rows have consecutive sequence
+      // numbers.
       const count = rows.length / rowWords;
       return Array.from({ length: count }, (_, i) => ({
         key: key.with(-1, BigInt(key.at(-1)!) - BigInt(count - 1 - i)).join(', '),
@@ -205,7 +222,10 @@ export class CrossingCheck {
   }
 }
 
-/** A decision that credited an account must have a row of its home unit at its timestamp. */
+/**
+ * Checks that a successful decision on a cross-unit transfer has a transfer row at its timestamp,
+ * which names the originating (home) unit.
+ */
 function checkCredit(rows: RowReader, decision: Uint32Array, name: string): void {
   const { timestamp } = DecisionRowWord;
   const [row] = rows.rowsAt(decision.slice(timestamp, timestamp + 2));

@@ -33,7 +33,7 @@ const folder = mkdtempSync(join(tmpdir(), 'evenkeel-verify-damage-'));
 const file = booksFile(folder, UNIT);
 const sound = join(folder, 'sound.sqlite');
 
-/** Writes books of two folds. `spoil` may change the second one. */
+/** Writes a unit's file from 2 write batches. `spoil` may change the second. */
 function write(spoil: (batch: WriteBatch) => void): void {
   rmSync(file, { force: true });
   prepareFile(file, UNIT, 'c');
@@ -59,7 +59,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const verify = (): unknown => verifyBooks(file, () => {}).difference;
 
-test('the books that are damaged here are sound before', () => {
+test('the books are intact before faults are injected', () => {
   expect(verify()).toBe(null);
 });
 
@@ -237,7 +237,7 @@ describe('rows that are lost, or were never written', () => {
   });
 });
 
-describe('damage below SQL', () => {
+describe('corruption below SQL', () => {
   test('of any bit of the file is named, or changes nothing that can be read', () => {
     const content = readFileSync(sound);
     const before = dump(sound);

@@ -1,8 +1,10 @@
-/** The first thing in books that is not as it must be. */
+/** The first inconsistency that verification found in a unit's SQLite file. */
 export interface Difference {
-  /** The name of a table, or 'file' for a fault of the file itself. */
+  /** Name of the affected table, or 'file' for a fault of the file itself. */
   readonly table: string;
-  /** Names the row by its key, and the part of the row that differs. */
+  /**
+   * The affected row's key and the field that differs, as text. Empty if no single row is known.
+   */
   readonly row: string;
   readonly expected: string;
   readonly found: string;

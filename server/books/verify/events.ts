@@ -19,9 +19,9 @@ const TABLE = 'event';
 const FAILED_ID_WORDS = FailedIdRowWord.timestamp + 4;
 
 /**
- * Checks that events are whole, without a gap and in the order of the transfer rows, and that the
- * books have every account, burnt id, seal, key and note of which they tell. Gives the sum of
- * their checksums.
+ * Verifies the audit events after the archive base: they must be complete, without gaps and in the
+ * order of the transfer rows. Every account, failed id, seal, key and note that they record must be
+ * stored. Returns the sum of their checksums.
  */
 export function checkEvents(
   file: CheckedFile,
@@ -66,7 +66,8 @@ export function checkEvents(
   }
   mustEqual('meta', 'event_count', count, meta.eventCount);
   mustEqual(TABLE, 'accounts', accounts.count, accountCount);
-  // Some burnt ids outlive their events, and a retired one may go before its event.
+  // With archiving the sums can't be compared: some failed ids outlive their events, and a retired
+  // one may be deleted before its event.
   if (base === null) mustEqual(TABLE, 'sum of burnt ids', meta.burntSum, burnt);
   mustEqual('meta', 'epoch', epoch, meta.epoch);
   mustEqual('meta', 'key_generation', keyGeneration, meta.keyGeneration);
@@ -74,7 +75,10 @@ export function checkEvents(
   return sum;
 }
 
-/** Yields events after checking each by itself, and that it follows the one before. */
+/**
+ * Yields each audit EVENT row after the sequence number `after`, checking that it correctly follows
+ * the previous row.
+ */
 function* eventRows(file: CheckedFile, after: number): Generator<Uint32Array> {
   let before: Uint32Array = new Uint32Array(EVENT_ROW_WORDS);
   let sequence = BigInt(after);
@@ -99,7 +103,7 @@ function checkPlace(before: Uint32Array, row: Uint32Array, sequence: bigint): vo
   else mustEqual(TABLE, `row ${sequence} part`, before[EventRowWord.part]! + 1, part);
 }
 
-/** Checks that an event ends with this row. */
+/** Checks that `row` is the last part of its event, which may span several rows. */
 function checkEnd(row: Uint32Array, sequence: bigint): void {
   if (u64At(row, EventRowWord.sequence) === 0n) return;
   const last = row[EventRowWord.parts]! - 1;

@@ -86,7 +86,7 @@ test('all tables are tried', () => {
   }
 });
 
-describe.each(Object.entries(KEYS))('a bit turned over in %s', (table, keys) => {
+describe.each(Object.entries(KEYS))('a flipped bit in %s', (table, keys) => {
   const columns = (): string[] => {
     const all = database.prepare(`SELECT name FROM pragma_table_info(?)`).pluck().all(table);
     return all as string[];

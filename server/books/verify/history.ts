@@ -10,14 +10,14 @@ import type { RunCheck } from './runs.ts';
 const TABLE = 'history';
 
 /**
- * Checks that the history has an entry for exactly the rows that need one, with the balances after
- * that row.
+ * Verifies that the balance history has an entry for exactly the rows that need one, with the
+ * account's balances after that row.
  */
 export class HistoryCheck {
   readonly #accounts: VerifiedAccounts;
   readonly #runs: RunCheck;
   #expected = 0;
-  /** The sum of the entries' checksums, to be compared with `meta`. */
+  /** Sum of the checksums of the history entries checked so far, which is part of meta.row_sum. */
   sum = 0;
 
   constructor(accounts: VerifiedAccounts, runs: RunCheck) {
@@ -26,8 +26,8 @@ export class HistoryCheck {
   }
 
   /**
-   * Checks the entry for the row of this timestamp: its balances must be those that the account has
-   * now.
+   * Checks that the history has an entry for the account at the row timestamp (`lo`, `hi`), with
+   * the balances replayed so far.
    */
   check(handle: AccountHandle, lo: number, hi: number): void {
     const name = `account ${handle} at ${u64Of(lo, hi)}`;

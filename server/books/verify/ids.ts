@@ -20,11 +20,14 @@ import { idText } from './words.ts';
 
 const TABLE = 'transfer_id';
 
-/** Burnt ids have no transfer. Sound books have few of them. */
+/**
+ * Query for the next page of failed ids (tombstones, which have no transfer), with each timestamp
+ * in two halves. There are normally few.
+ */
 const FAILED_IDS = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id
   WHERE id > ? ORDER BY id LIMIT ${NUMBERS}`;
 
-/** Checks that every transfer is found by its id, and that the index has no other. */
+/** Verifies that the id index finds every transfer, and has no other entries. */
 export class IdCheck {
   readonly #runs: RunCheck;
   #expected = 0;
@@ -50,7 +53,10 @@ export class IdCheck {
   }
 }
 
-/** Gives the sum of the burnt ids' checksums. */
+/**
+ * Verifies the CRC-32 of each failed id (tombstone) and their number. Returns the sum of their
+ * checksums.
+ */
 export function checkFailedIds(file: CheckedFile, burntCount: number): number {
   let sum = 0;
   const next = file.database.prepare(FAILED_IDS).raw();

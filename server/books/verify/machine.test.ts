@@ -9,8 +9,8 @@ import { BooksWriter } from '../write/writer.ts';
 import { type Difference, verifyBooks } from './verify.ts';
 
 /**
- * Writes everything that the machine of a random world folds into a file, and gives the first
- * difference that the check finds there.
+ * Commits the write batches of a random workload's state machine to `file`, and returns the first
+ * difference that verification finds, or null.
  */
 function differenceAfter(file: string, worldSeed: number, steps: number[]): Difference | null {
   rmSync(file, { force: true });
@@ -24,7 +24,7 @@ function differenceAfter(file: string, worldSeed: number, steps: number[]): Diff
   return verifyBooks(file, () => {}).difference;
 }
 
-test('books that the machine fills verify, whatever it was asked', () => {
+test('books that the state machine fills pass verification, for any requests', () => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-verify-machine-'));
   const seed = fc.integer({ min: 0, max: 0xffff_ffff });
   const steps = fc.array(seed, { minLength: 20, maxLength: 120, size: 'max' });

@@ -17,7 +17,7 @@ function differenceIn(file: string): string | null {
   return difference && `${difference.table}: ${difference.expected}`;
 }
 
-test('damage to notes or to the index of references is found', () => {
+test('corruption of notes or of the index of references is detected', () => {
   const notes = Array.from({ length: PART_SEQUENCES }, (_, i) => madeNote(i, BigInt(i), `R${i}`));
   const books = booksWith(notes);
   const before = new Sqlite(books.file, { readonly: true });

@@ -19,25 +19,31 @@ const ERASED_INDEX = 'SELECT log_index FROM note_erasure WHERE id = 1';
 const TIMESTAMP = 'SELECT timestamp FROM note_row WHERE sequence = ?';
 
 /**
- * Checks that the books have exactly the notes that the events tell of, that each has the content
- * of its hash or else a later erasure, and that the index of references is that of the notes.
+ * Verifies that exactly the transfer notes recorded in the audit events are stored, that each
+ * matches its hash or has a later erasure, and that the index by reference matches the notes.
  */
 export class NoteCheck {
   readonly #file: CheckedFile;
   readonly #notes: Generator<Uint32Array>;
-  /** These are the sequences of erased notes whose erasure has not come yet. */
+  /** Sequence numbers of erased notes whose erasure event has not been seen yet. */
   readonly #owed = new Set<number>();
   readonly #after: number;
   #hasErased = false;
 
-  /** Notes up to the event `after` lie behind the base, and only their index is checked. */
+  /**
+   * Notes up to the event sequence number `after` are before the archive base, so only their index
+   * is checked.
+   */
   constructor(file: CheckedFile, after: number) {
     this.#after = after;
     this.#file = file;
     this.#notes = allNotes(file, after);
   }
 
-  /** Call this for each EVENT row, in order. */
+  /**
+   * Checks the note or erasure that an audit event records, and ignores other events. Call it for
+   * each event, in order.
+   */
   check(event: Uint32Array): void {
     const kind = event[EventRowWord.kind];
     if (kind !== RECORD_KIND.note && kind !== RECORD_KIND.erasure) return;
@@ -53,7 +59,7 @@ export class NoteCheck {
       differ(TABLE, `row ${sequence}`, 'its content or an erasure', 'neither');
     }
     const { database } = this.#file;
-    // Without this row a server would not clear its log of the erased texts.
+    // Without this row, a server would not purge the erased texts from its Raft log.
     if (this.#hasErased && database.prepare(ERASED_INDEX).get() === undefined)
       differ('note_erasure', 'row 1', 'the index of the last erasure', 'none');
     const all = `SELECT DISTINCT sequence / ${PART_SEQUENCES} FROM note_row ORDER BY 1`;
@@ -66,7 +72,7 @@ export class NoteCheck {
       const part = computePart(database, Number(number));
       const stored = readEntries(database, Number(number));
       const row = `part ${number}`;
-      // A part keeps its size and its range of times when notes of it are deleted.
+      // An index part keeps its size and time range when some of its notes are deleted.
       const isPruned = this.#after > 0 && Number(number) * PART_SEQUENCES <= this.#after;
       const entries = new Uint32Array(Math.max(part.entries.length, isPruned ? stored.length : 0));
       entries.fill(NO_ENTRY).set(part.entries);
@@ -95,7 +101,10 @@ export class NoteCheck {
     else if (!fitsHash(note, 0)) differ(TABLE, row, 'the content of its hash', 'another');
   }
 
-  /** Gives true if the erasure is that of a note in these books. */
+  /**
+   * Checks that the earlier notes that an erasure event targets are erased. Returns true if it
+   * accounts for at least one erased note.
+   */
   #checkErasure(sequence: number, body: Uint32Array): boolean {
     const owed = this.#owed.size;
     for (const [{ words }, at] of new NoteFinder(this.#file.database).find(body, 0)) {
@@ -108,7 +117,10 @@ export class NoteCheck {
   }
 }
 
-/** Yields all notes, after checking the columns by which each is found. */
+/**
+ * Yields each note after the sequence number `after`, checking the `timestamp` column by which its
+ * block is indexed.
+ */
 function* allNotes(file: CheckedFile, after: number): Generator<Uint32Array> {
   const column = file.database.prepare(TIMESTAMP).pluck().safeIntegers();
   const blocks = blocksBetween(file.database, after, Number.MAX_VALUE);
@@ -123,7 +135,10 @@ function* allNotes(file: CheckedFile, after: number): Generator<Uint32Array> {
   }
 }
 
-/** The difference is not shown, since it would tell of references. */
+/**
+ * Throws unless the stored index bytes equal `expected`. The error omits the values, because they
+ * would leak hashes of the notes' references.
+ */
 function mustMatch(table: string, row: string, expected: Uint32Array, found: Uint8Array): void {
   if (Buffer.compare(joinWords([expected]), found) === 0) return;
   differ(table, row, 'the index of its notes', 'another');

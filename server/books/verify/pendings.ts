@@ -34,8 +34,8 @@ type State = [timestamp: bigint, state: bigint, resolved: bigint];
 const STATE_NAMES = Object.keys(PendingState);
 
 /**
- * Checks that every pending transfer has a state and a deadline, and that the rows have what the
- * state says.
+ * Verifies that every pending transfer has a stored state and the right deadline, and that each
+ * state matches the post, void or expiry among the transfer rows.
  */
 export class PendingCheck {
   readonly #file: CheckedFile;
@@ -50,7 +50,10 @@ export class PendingCheck {
     this.#rows = new RowReader(file);
   }
 
-  /** Also finds the pending transfers that the posts and voids of this chunk resolve. */
+  /**
+   * Checks the chunk's pending transfers, posts, voids and expiries. It also fills
+   * `chunk.resolves`, which the replay of balances needs.
+   */
   check(chunk: RowChunk): void {
     const { rows } = chunk;
     this.#findResolved(chunk);
@@ -96,7 +99,7 @@ export class PendingCheck {
     const pending = this.#rows.pendings.rowAt(timestamp);
     const name = rowName(rows, at);
     if (pending === null) differ(TABLE, name, 'the state of a pending transfer', 'no row');
-    // A pending transfer from another unit expires in that unit.
+    // A pending transfer from another unit expires in that unit, so it has no deadline here.
     const seconds =
       rowKindOf(rows, at) === RowKind.creditSide ? 0n : BigInt(rows[at + TransferWord.timeout]!);
     const booked = u64At(rows, at + TransferWord.timestamp);
@@ -133,7 +136,10 @@ export class PendingCheck {
     this.#mustBe(pending, PendingState.expired, rows, at);
   }
 
-  /** Checks that the row at `at` has brought the pending transfer into this state. */
+  /**
+   * Checks that the stored state of `pending` is `state`, and names the row at `at` as the one that
+   * resolved it.
+   */
   #mustBe(pending: Uint32Array, state: PendingState, rows: Uint32Array, at: number): void {
     const timestamp = u64At(pending, TransferRowWord.rowTimestamp);
     const row = this.#rows.pendings.rowAt(timestamp);
@@ -147,8 +153,8 @@ export class PendingCheck {
   }
 
   /**
-   * There are more states, or more resolved ones, than the rows give. This names the first that is
-   * too much.
+   * Throws for the first stored state that has no pending transfer, or no row that resolves it as
+   * it claims. Call it when the counts of states and rows differ.
    */
   #nameLost(): void {
     const next = this.#file.database.prepare(STATES).raw().safeIntegers();

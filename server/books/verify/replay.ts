@@ -18,8 +18,8 @@ import type { HistoryCheck } from './history.ts';
 import { idText, u128At } from './words.ts';
 
 /**
- * Replays all rows in the order of their timestamps, and checks their effect on balances, on the
- * links between rows, and on the history.
+ * Replays transfer rows in timestamp order to recompute the balances. It checks each row's links to
+ * its accounts' previous rows, and the balance history.
  */
 export class Replay {
   readonly #accounts: VerifiedAccounts;
@@ -44,7 +44,9 @@ export class Replay {
     }
   }
 
-  /** Takes these rows off the counts of their accounts, as if they were not booked yet. */
+  /**
+   * Subtracts these rows from their accounts' row counts, to derive the counts at the archive base.
+   */
   uncount({ rows }: RowChunk): void {
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
       this.#accounts.addToCount(this.#debitOf(rows, at), -1);
@@ -52,7 +54,10 @@ export class Replay {
     }
   }
 
-  /** Gives the account of this unit that the row takes money from. */
+  /**
+   * Returns the local account that the row debits: a clearing account if the debit account is in
+   * another unit.
+   */
   #debitOf(rows: Uint32Array, at: number): AccountHandle {
     if (clearsDebit(rows, at)) return this.#find(rows, at, 'debit', this.#clearing(rows, at), 0);
     return this.#find(rows, at, 'debit', rows, at + TransferWord.debitAccountId);
@@ -148,7 +153,10 @@ export class Replay {
     differ('transfer_row', name, expected, u128At(words, from));
   }
 
-  /** The record of a pending transfer says which accounts it closed. */
+  /**
+   * Marks as closed, or reopened, the accounts that the pending transfer at `record[at]` closes by
+   * its flags. A null account is skipped.
+   */
   #close(
     record: Uint32Array,
     at: number,

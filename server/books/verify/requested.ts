@@ -25,14 +25,17 @@ const ASKS_FOR_ANOTHER =
 const ALL = 2n ** 128n - 1n;
 
 /**
- * Checks the amounts that were requested where another amount may have been booked. The rows don't
- * tell where that is so.
+ * Verifies the table requested_row, which has the requested amount of each transfer that booked a
+ * different one. The transfer rows don't show which ones did, so missing entries show only in the
+ * count and sum.
  */
 export class RequestedCheck {
   readonly #file: CheckedFile;
   readonly #rows: RowReader;
   #found = 0;
-  /** The sum of the rows' checksums, to be compared with `meta`. */
+  /**
+   * Sum of the checksums of the requested amounts checked so far, which is part of meta.row_sum.
+   */
   sum = 0;
 
   constructor(file: CheckedFile) {
@@ -68,8 +71,8 @@ export class RequestedCheck {
   }
 
   /**
-   * There are more requested amounts than rows that may have one. This names the first without such
-   * a row.
+   * Throws for the first stored requested amount that belongs to no eligible transfer row. Call it
+   * when the table has more rows than were matched.
    */
   #nameLost(after: bigint): void {
     const all = this.#file.database
@@ -90,8 +93,9 @@ export class RequestedCheck {
 }
 
 /**
- * The requested amount of a transfer between units belongs to its hold if it had one, and else to
- * its row in the unit where it started. That of a chain's member belongs to both of its rows.
+ * Whether a transfer row may have a requested amount stored, as a balancing transfer, post or void
+ * may. For a cross-unit transfer that amount belongs to its reservation if it had one, and
+ * otherwise to its row in the originating unit. For a chain member it belongs to both rows.
  */
 function mayDiffer(rows: Uint32Array, at: number): boolean {
   const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;

@@ -12,13 +12,17 @@ const ID_BYTES = 16;
 
 export interface ReusedIds {
   readonly count: number;
-  /** At most IDS_NAMED_MAX of them, each with the units of its transfers' debit accounts. */
+  /**
+   * The first IDS_NAMED_MAX reused transfer ids, each with the units of its transfers' debit
+   * accounts.
+   */
   readonly ids: readonly { readonly id: bigint; readonly units: readonly number[] }[];
 }
 
 /**
- * Finds the ids that different transfers have in these verified books, after their horizons. No unit can
- * refuse an id that only another one knows. `onRows` gets the number of rows read so far.
+ * Finds ids that different transfers use in different units, among the unarchived rows of these
+ * verified files. That can happen because a unit can't refuse an id that only another unit knows.
+ * `onRows` receives the number of rows read so far.
  */
 export async function reusedIds(
   books: readonly Verified[],

@@ -13,11 +13,14 @@ import { differ, mustEqual } from './difference.ts';
 const blockEntries = new Uint32Array(BLOCK_ENTRIES * HISTORY.entryWords);
 
 /**
- * Checks the sorted runs by themselves, and finds entries in them for the checks of the rows. Use
- * it within one transaction.
+ * Verifies the structure of the LSM runs on construction, and then looks up entries for the checks
+ * of the rows. Use it within one transaction.
  */
 export class RunCheck {
-  /** The entries are taken off already. The caller adds the rows. */
+  /**
+   * Multiset hash that compares the indexes with the rows. The stored entries are already
+   * subtracted, and the caller must add the rows.
+   */
   readonly sums = new EntrySums();
   #areFound = true;
   readonly #file: CheckedFile;
@@ -32,17 +35,22 @@ export class RunCheck {
     this.#reader.reading(() => this.#checkAll());
   }
 
-  /** If this is true, looking up the entries of all rows in `sums` would show nothing. */
+  /**
+   * Whether the indexes match the rows added to `sums`, and searches reach every entry. If so, the
+   * slow lookup of each row can be skipped.
+   */
   get fitRows(): boolean {
     return this.#areFound && INDEXES.every((index) => this.sums.agrees(index));
   }
 
-  /** Counts the entries after the base in all runs of the index. */
+  /** Returns the number of entries in the index that are newer than the archive base. */
   count(index: Index): number {
     return this.#counts.get(index) ?? 0;
   }
 
-  /** Gives the entry with this key, as a reader finds it. */
+  /**
+   * Looks up the entry with this key by the normal read path. Returns undefined if there is none.
+   */
   find(index: Index, key: Uint32Array): Uint32Array | undefined {
     return this.#reader.find(index, { low: key, high: key, limit: 1, reversed: false })[0];
   }
@@ -97,7 +105,10 @@ export class RunCheck {
   }
 }
 
-/** True if a search comes to each entry of the block: by its run's times, its fence and their order. */
+/**
+ * Whether a search would find every entry of a block: each must be within its run's time range,
+ * pass the Bloom filter and be in order, and the fence must have the right first and last key.
+ */
 function areFound(
   index: Index,
   { since, until }: Run,

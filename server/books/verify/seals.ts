@@ -9,8 +9,9 @@ import { differ, mustEqual } from './difference.ts';
 const SQL = 'SELECT epoch, part, row FROM seal ORDER BY epoch, part';
 
 /**
- * Checks that every seal is whole and follows the one before it up to the epoch `newest`, and that
- * in each ledger its debits equal its credits.
+ * Verifies the stored epoch seals (balance snapshots): each must be complete, follow its
+ * predecessor, and have equal debits and credits in each ledger. The last must have the epoch
+ * `newest`.
  */
 export function checkSeals(file: CheckedFile, newest: number): void {
   const all = file.database.prepare(SQL).raw().safeIntegers();
@@ -35,7 +36,9 @@ export function checkSeals(file: CheckedFile, newest: number): void {
   mustEqual('meta', 'epoch', before ?? 0, newest);
 }
 
-/** Checks that the row fits its CRC-32 and its key. */
+/**
+ * Returns a stored row of an epoch seal without its CRC-32, after checking the CRC-32 and the key.
+ */
 function soundRow([epoch, part, blob]: [bigint, bigint, Uint8Array]): Uint32Array {
   const name = `(epoch, part) ${epoch}, ${part}`;
   const row = stripCrc(blob, SEAL_ROW_WORDS);

@@ -4,7 +4,10 @@ import { differ, mustEqual } from './difference.ts';
 
 const INDEXED_TABLES = `SELECT DISTINCT tbl_name FROM sqlite_schema WHERE type = 'index'`;
 
-/** Lets SQLite check the structure of the file, and that indexes agree with their tables. */
+/**
+ * Runs SQLite's own checks of the file's structure, and of the agreement of indexes with their
+ * tables.
+ */
 export function checkStructure(file: CheckedFile): void {
   const { database } = file;
   const mustPass = (pragma: string) => {
@@ -12,13 +15,13 @@ export function checkStructure(file: CheckedFile): void {
     mustEqual('file', `PRAGMA ${pragma}`, 'ok', String(found));
   };
   mustPass('quick_check(1)');
-  // The quick check is complete only for tables without an index. A query that finds a column in
-  // an index never looks at the table's own copy of it.
+  // The quick check is complete only for tables without an index. A query that finds a column in an
+  // index never reads the table's own copy of it.
   const tables = file.reading('file', () => database.prepare(INDEXED_TABLES).pluck().all());
   for (const table of tables as string[]) mustPass(`integrity_check(${table})`);
 }
 
-/** Checks that tables, indexes and views are exactly those of new books. */
+/** Checks that the tables, indexes and views are exactly those of a newly created file. */
 export function checkSchema(file: CheckedFile): void {
   const expected = modelObjects();
   const found = file.reading('sqlite_schema', () => objectsOf(file.database));

@@ -10,8 +10,8 @@ export type FromVerify =
   | { readonly code: string; readonly message: string };
 
 /**
- * Does `verifyBooks` for each file, on all cores. The results are in the order of the files, with
- * the error of each that could not be verified.
+ * Runs `verifyBooks` on each file, in parallel on all cores. Returns the results in the order of
+ * `files`, with an error for each file that could not be verified.
  */
 export async function verifyAll(
   files: readonly string[],

@@ -8,7 +8,10 @@ import type { RunCheck } from './runs.ts';
 const TABLE = 'user_data';
 const ZERO = new Uint32Array(4);
 
-/** Checks that every transfer with user data is found by it, and that there is no other entry. */
+/**
+ * Verifies that the user data indexes find every transfer with user data, and have no other
+ * entries.
+ */
 export class UserDataCheck {
   readonly #runs: RunCheck;
   #expected = 0;

@@ -21,7 +21,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const verify = (): ReturnType<typeof verifyBooks> => verifyBooks(file, () => {});
 
-test('sound books verify, whatever they hold', () => {
+test('intact books verify, whatever they hold', () => {
   const size = fc.record({ accounts: fc.nat(3), transfers: fc.nat(200), burnt: fc.nat(3) });
   const writeBatches = fc.array(size, { maxLength: 4 });
   fc.assert(
@@ -53,7 +53,7 @@ test('empty books verify', () => {
   expect(verify()).toMatchObject({ index: 0, rows: 0, difference: null });
 });
 
-test('books verify at one state while their server goes on', async () => {
+test('books verify at one consistent state while their server keeps writing', async () => {
   const thread = new StorageThread();
   const books = thread.open(UNIT, folder, 'c');
   const maker = new WriteBatchMaker(UNIT);

@@ -31,31 +31,36 @@ import { UserDataCheck } from './user-data.ts';
 
 export type { Difference } from './difference.ts';
 
-/** Reports the step under way and how far it is. `total` is 0 where it isn't known. */
+/**
+ * Callback for the current step of a verification and its progress. `total` is 0 if it is unknown.
+ */
 export type OnProgress = (step: VerifyStep, done: number, total: number) => void;
 export type VerifyStep = 'structure' | 'conversion' | 'accounts' | 'rows' | 'balances' | 'tables';
 
 export interface Verified {
   readonly file: string;
-  /** These are 0 if the books could not be read that far. */
+  /** The unit that the file belongs to, or 0 if its `meta` row could not be read. */
   readonly unit: number;
   readonly index: number;
   readonly accounts: number;
-  /** Counts the rows of all legs, from the base on if there is one. */
+  /**
+   * Number of transfer rows of all kinds that were verified. Rows before the archive base don't
+   * count.
+   */
   readonly rows: number;
-  /** Null means that everything is as it must be. */
+  /** The first inconsistency found, or null if the file is intact. */
   readonly difference: Difference | null;
 }
 
 const FILE = 'file';
-/** The cache is for the pages of the indexes, which are read in no order. */
+/** Page cache size for verification, needed because index pages are read in random order. */
 const CACHE_KIB = 64 * 1_024;
 
 /**
- * Computes everything anew from the base and the transfer rows alone, and compares it with the rest of the books
- * up to the first difference. Reads one state of the file, even while a server writes it. Throws
- * `books_foreign` if the file is not books of a known format, and `books_unread` if it could not be
- * read: neither says anything about the books.
+ * Verifies a unit's SQLite file: recomputes everything from the archive base and the transfer rows,
+ * and compares it with the other tables up to the first difference. It reads one consistent state,
+ * even while a server writes the file. Throws `books_foreign` for an unknown format, and
+ * `books_unread` if the file can't be read. Neither means corruption.
  */
 export function verifyBooks(path: string, onProgress: OnProgress): Verified {
   const opened = open(path);
@@ -75,7 +80,10 @@ function open(path: string): CheckedFile | Difference {
   }
 }
 
-/** Verifies the books over a connection that stays open. */
+/**
+ * Verifies a unit's SQLite file as `verifyBooks` does, over the caller's connection, which stays
+ * open.
+ */
 export function verifyFile(file: CheckedFile, onProgress: OnProgress): Verified {
   const seen = { ...NOTHING_SEEN };
   let difference: Difference | null = null;
@@ -114,7 +122,10 @@ function verify(
   for (const _ of tablesOf(file.database).check());
 }
 
-/** Checks the rows against each other, and yields how many are done. Throws the first difference. */
+/**
+ * Checks a file's tables against each other by replaying its transfer rows, and yields progress in
+ * rows. Throws the first difference.
+ */
 export function* checkContents(
   file: CheckedFile,
   meta: Meta,
@@ -173,21 +184,30 @@ export function* checkContents(
   mustEqual('meta', 'burnt_sum', burntSum, meta.burntSum);
 }
 
-/** This takes longer than all the rest, and names the row whose entry in an index is wrong. */
+/**
+ * Looks up every transfer row in the indexes, to name the row whose entry is wrong. It takes longer
+ * than all other checks, so it runs only after a mismatch.
+ */
 function lookUpRows(file: CheckedFile, runs: RunCheck): void {
   const checks = [new IdCheck(runs), new UserDataCheck(runs)];
   for (const chunk of rowChunks(file)) for (const check of checks) check.check(chunk);
   for (const check of checks) check.finish();
 }
 
-/** Checks what the checksum of the one row can't show. */
+/**
+ * Checks what the CRC-32 of the `meta` row doesn't cover: that it is the only row, and the length
+ * of `slots`.
+ */
 function checkMeta(file: CheckedFile, { slots }: Meta): void {
   const ids = file.database.prepare('SELECT id FROM meta').pluck().all();
   mustEqual('meta', 'id', '1', ids.join());
   if (slots !== null) mustEqual('meta', 'slots', SLOT_COUNT * 2, slots.byteLength);
 }
 
-/** Gives what an error says about the books. Throws if it says nothing about them. */
+/**
+ * Converts an error that indicates corruption into a `Difference`. Throws for any other error, such
+ * as a lock.
+ */
 function differenceOf(file: string, error: unknown): Difference {
   if (error instanceof DifferenceError) return error.difference;
   const { cause } = error as { cause?: unknown };
@@ -208,8 +228,8 @@ function differenceOf(file: string, error: unknown): Difference {
 }
 
 /**
- * Gives false if the file could not be read for another reason: a lock, missing rights, or a failed
- * disk.
+ * Whether an SQLite error code means that the file is corrupt. False for other causes: a lock,
+ * missing permissions or a failed disk.
  */
 function isDamage(file: string, code: string): boolean {
   if (code === 'SQLITE_NOTADB') return wasDatabase(file);
@@ -217,8 +237,8 @@ function isDamage(file: string, code: string): boolean {
 }
 
 /**
- * The file begins with the name of SQLite's format and the size of a page. Either of them tells
- * that it is a damaged database.
+ * Whether a file that SQLite rejects was once a database, and is thus corrupt: its header still has
+ * SQLite's magic string or our page size.
  */
 function wasDatabase(file: string): boolean {
   const head = Buffer.alloc(18);

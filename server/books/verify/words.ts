@@ -4,12 +4,12 @@ export function u128At(words: Uint32Array, at: number): bigint {
   return value;
 }
 
-/** Gives an id as the views show it. */
+/** Returns the 128-bit id at `at` as 32 hex digits, as the SQL views show it. */
 export function idText(words: Uint32Array, at: number): string {
   return u128At(words, at).toString(16).padStart(32, '0');
 }
 
-/** Gives the index of the first of `count` words in which `a` and `b` differ, or -1. */
+/** Returns the index of the first of `count` words in which `a` and `b` differ, or -1. */
 export function firstUnequal(
   a: Uint32Array,
   aAt: number,

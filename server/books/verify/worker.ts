@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { FromVerify } from './threads.ts';
 import { verifyBooks } from './verify.ts';
 
-// This thread verifies the books of one unit, and ends.
+// Worker thread that verifies one unit's SQLite file, and then exits.
 
 const post = (message: FromVerify): void => parentPort!.postMessage(message);
 

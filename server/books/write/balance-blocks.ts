@@ -20,35 +20,41 @@ import type { Table } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 
 /**
- * The oldest blocks go once the table has this many entries an account. If all accounts are equally
- * busy, a fifth of their entries is still the newest of its account, and is appended again. A
- * higher limit would save a few writes, and make each start and each query of the view read more.
+ * Entries per account in the log of balances above which its oldest blocks are dropped. If all
+ * accounts are equally busy, a fifth of the dropped entries are still current, and are appended
+ * again. A higher limit would save a few writes, but slow down startup and the view `account`.
  */
 const ENTRIES_AN_ACCOUNT = 2;
 /**
- * A commit drops at most this many entries for each that it brings, so a stretch of accounts that
- * have not changed for long is moved over many commits. At least every second entry of a full table
- * is outdated, so the table still shrinks to its limit.
+ * Limit on the old entries that a commit drops from the log of balances per entry that it adds. It
+ * spreads the moving of long-idle accounts over many commits. At least half of a full log is
+ * outdated, so the log still shrinks to its limit.
  */
 const DROPPED_AN_ENTRY = 3;
-/** After a start each commit counts this many of the stored entries, and more if it is large. */
+/**
+ * Minimum number of stored balance entries that each commit scans after startup, until the
+ * per-account counts are rebuilt. Large commits scan more.
+ */
 const COUNTED_A_COMMIT = 500_000;
 
-/** All books of a thread share these, for a commit is written without a pause. */
+/**
+ * Packer that all units of a thread share, which is safe because a commit is written synchronously.
+ */
 const packer = new AccountPacker();
-/** These BALANCE rows come from blocks that are dropped, and are appended again. */
+/** Scratch buffer for the BALANCE rows that are rescued from dropped blocks, and appended again. */
 const kept = new WordBuffer();
 
 /**
- * Appends balances to the table account_block (file/account-blocks.ts), and drops its oldest
- * blocks. After an error the caller must roll back, and must not use this object again.
+ * Writes the log of balances (the table account_block): appends changed balances, and
+ * garbage-collects the oldest blocks. After an error the caller must roll back, and must not use
+ * this object again.
  */
 export class BalanceBlocks {
   readonly #database: Database;
   readonly #blocks: Table;
   /**
-   * Tells for each handle how many entries it has before the place `#counted`. The oldest entry of
-   * the table is outdated unless it is the only one of its account.
+   * For each account handle, its number of entries in the log before the position `#counted`. The
+   * log's oldest entry is outdated unless it is its account's only one.
    */
   #counts = new Uint32Array(0);
   #counted: number;
@@ -61,7 +67,10 @@ export class BalanceBlocks {
     this.#counted = readSpan(database).first;
   }
 
-  /** `balances` are BALANCE rows, and the books have `accounts` accounts. */
+  /**
+   * Appends `balances` (BALANCE rows) to the log, and drops old blocks if it is too long.
+   * `accounts` is the number of stored accounts.
+   */
   put(balances: Uint32Array, accounts: number): void {
     const added = balances.length / BALANCE_ROW_WORDS;
     if (added === 0) return;
@@ -72,7 +81,7 @@ export class BalanceBlocks {
     if (isCounted) {
       this.#count(balances, BALANCE_ROW_WORDS);
       const surplus = span.next - first + added - ENTRIES_AN_ACCOUNT * accounts;
-      // Blocks are dropped first, so that new ones take their pages and no page is written twice.
+      // Drop first, so that the new blocks reuse the freed pages and no page is written twice.
       if (surplus > 0) first = this.#dropOldest(span, surplus, DROPPED_AN_ENTRY * added);
     }
     const next = this.#appendAll(this.#takeBackShort(span.next), balances);
@@ -80,7 +89,10 @@ export class BalanceBlocks {
     invariant(next - first >= added, 'new balances are dropped at once');
   }
 
-  /** Counts about `limit` more of the stored entries. Tells whether all are counted now. */
+  /**
+   * Adds about `limit` more stored entries to the per-account counts. Returns whether all are
+   * counted now.
+   */
   #countStored({ next }: Span, accounts: number, limit: number): boolean {
     if (accounts > this.#counts.length) {
       const grown = new Uint32Array(accounts + (accounts >>> 3));
@@ -97,13 +109,19 @@ export class BalanceBlocks {
     return this.#counted === next;
   }
 
-  /** Each row begins with its handle. */
+  /**
+   * Increments the entry count of each row's account. Rows are `stride` words long, and begin with
+   * the account's handle.
+   */
   #count(rows: Uint32Array, stride: number): void {
     const counts = this.#counts;
     for (let at = 0; at < rows.length; at += stride) counts[rows[at]!]! += 1;
   }
 
-  /** Drops blocks until `surplus` entries are gone or `limit` were read. Gives the first place. */
+  /**
+   * Drops the oldest blocks until `surplus` outdated entries are gone or `limit` entries were read,
+   * and saves current entries in `kept`. Returns the log's new first position.
+   */
   #dropOldest(span: Span, surplus: number, limit: number): number {
     let first = span.first;
     for (const block of oldestFirst(this.#database, span)) {
@@ -131,8 +149,9 @@ export class BalanceBlocks {
   }
 
   /**
-   * Small commits would fill the table with small blocks, which are slow to read. So a short newest
-   * block is written anew with the next entries. Gives the place where they begin.
+   * If the newest block is at most half full, deletes it and moves its entries to `kept`, to be
+   * rewritten with the new ones. Small commits would otherwise leave many small blocks, which are
+   * slow to read. Returns the position at which to append.
    */
   #takeBackShort(next: number): number {
     const newest = newestBlock(this.#database);
@@ -142,7 +161,10 @@ export class BalanceBlocks {
     return newest.place;
   }
 
-  /** Appends the kept rows and then the balances, without a short block between them. */
+  /**
+   * Appends the rows in `kept` and then `balances` at position `place`, without a short block
+   * between them. Returns the next position.
+   */
   #appendAll(place: number, balances: Uint32Array): number {
     const keptEnd = kept.length;
     const filling = balances.subarray(0, BLOCK_ENTRIES_MAX * BALANCE_ROW_WORDS);
@@ -153,7 +175,10 @@ export class BalanceBlocks {
     return this.#append(middle, balances, filled, balances.length);
   }
 
-  /** Appends blocks until the rows from word `at` up to `end` are in. Gives the next place. */
+  /**
+   * Appends blocks at position `place` until they cover the words `at` to `end` of `rows`. The last
+   * block may take rows beyond `end`. Returns the next position.
+   */
   #append(place: number, rows: Uint32Array, at: number, end: number): number {
     for (; at < end; at += packer.count * BALANCE_ROW_WORDS, place += packer.count) {
       this.#blocks.insert(place, packer.pack(place, rows, at));

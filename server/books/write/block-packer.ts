@@ -10,18 +10,21 @@ import {
 } from '../file/row-block.ts';
 import { crcChange } from '../file/row-crcs.ts';
 
-/** Two full blocks fill a page, with what SQLite adds to each. */
+/**
+ * Maximum size of a block of transfers in 32-bit words, chosen so that 2 full blocks and SQLite's
+ * overhead fill a page.
+ */
 const BLOCK_WORDS_MAX = 1_018;
 const ROW_WORDS = TRANSFER_ROW_WORDS;
 
 /**
- * Packs TRANSFER rows into blocks (file/row-block.ts). It works word by word and not row by row, so
- * that each loop is short and has nothing to decide.
+ * Packs transfer rows into blocks that store words common to all rows once (file/row-block.ts). It
+ * works column by column, which keeps each loop short and nearly free of branches.
  */
 export class BlockPacker {
-  /** The last block has so many rows. */
+  /** Number of rows in the block that `pack` returned last. */
   count = 0;
-  /** This is the sum of the CRC-32s of its rows. */
+  /** Sum of the CRC-32s of the rows in the block that `pack` returned last. */
   crcSum = 0;
   #width = 0;
   readonly #words = new Uint32Array(BLOCK_WORDS_MAX);
@@ -29,7 +32,10 @@ export class BlockPacker {
   readonly #varies = new Uint8Array(ROW_WORDS);
   readonly #crcs = new Uint32Array(BLOCK_ROWS_MAX);
 
-  /** Packs as many rows as fit, from word `at` on. The block is good until the next call. */
+  /**
+   * Packs as many rows as fit into one block, starting at word `at`. The result is valid until the
+   * next call.
+   */
   pack(rows: Uint32Array, at: number): Uint8Array {
     this.#measure(rows, at);
     const { count } = this;
@@ -54,7 +60,10 @@ export class BlockPacker {
     return bytes.subarray(0, (last + 1) * WORD_BYTES);
   }
 
-  /** Each word that is found to vary leaves room for fewer rows. */
+  /**
+   * Determines which words vary among the next rows, and sets `count` and `#width`. Each varying
+   * word reduces the number of rows that fit.
+   */
   #measure(rows: Uint32Array, at: number): void {
     const room = BLOCK_WORDS_MAX - blockWords(1, 0);
     let count = Math.min(BLOCK_ROWS_MAX, (rows.length - at) / ROW_WORDS) | 0;

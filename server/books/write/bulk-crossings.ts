@@ -12,10 +12,16 @@ import type { Table } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { packDeltas, unpackDeltas } from '../file/delta-block.ts';
 
-/** A block that loses only some of its rows is written anew, so blocks stay small. */
+/**
+ * Maximum number of rows in a block of open cross-unit transfers or decisions. It is small because
+ * deleting part of a block rewrites the rest.
+ */
 const BLOCK_ROWS_MAX = 256;
 
-/** Rows have this many words, and the two parts of their key at these. */
+/**
+ * Layout of a row about a cross-unit transfer: its length in words, and the offsets of its key
+ * fields `unit` and `sequence`.
+ */
 interface Layout {
   readonly words: number;
   readonly unit: number;
@@ -35,8 +41,9 @@ const DECISIONS: Layout = {
 };
 
 /**
- * Writes open crossings and decisions. Two units work through their crossings in order, so these come
- * and go in runs of sequences. A run is stored as delta blocks, each under the key of its last row.
+ * Writes the tables of open cross-unit transfers (crossings) and of decisions on them. Two units
+ * process their crossings in order, so rows are added and deleted in ranges of consecutive sequence
+ * numbers. Each range is stored as delta-encoded blocks, keyed by their last row.
  */
 export class BulkCrossings {
   readonly #opened: BlockTable;
@@ -63,7 +70,10 @@ export class BulkCrossings {
     }
   }
 
-  /** Returns how many decisions are gone. */
+  /**
+   * Deletes the decisions on cross-unit transfers from `homeUnit` with sequence numbers up to
+   * `through`. Returns their number.
+   */
   dropDecisions(homeUnit: number, through: bigint): number {
     return this.#decisions.drop(homeUnit, 0n, through);
   }
@@ -86,7 +96,10 @@ class BlockTable {
     }
   }
 
-  /** Deletes the rows with these sequences, and returns how many there were. */
+  /**
+   * Deletes a unit's rows with sequence numbers from `first` through `last`, and returns how many
+   * there were.
+   */
   drop(unit: number, first: bigint, last: bigint): number {
     const { words, sequence } = this.#layout;
     const kept: Uint32Array[] = [];
@@ -111,7 +124,7 @@ class BlockTable {
   }
 }
 
-/** Rows of one unit whose sequences count up by one. */
+/** Rows for one peer unit with consecutive sequence numbers, from `first` through `last`. */
 interface Run {
   readonly unit: number;
   readonly first: bigint;

@@ -16,12 +16,13 @@ import { HISTORY, historyEntries, IDS, swapOrder, transferEntries } from '../run
 import type { WriteSizes } from '../runs/sizes.ts';
 import { RunWriter, taken } from '../runs/writer.ts';
 
-/** So many ids of a commit are looked for among the burnt ones. */
+/** Number of a commit's transfer ids that are spot-checked against the failed ids (tombstones). */
 const CHECKED_IDS = 32;
 
 /**
- * Writes ids, user data and the history into sorted runs, and burnt ids into transfer_id. Call
- * `save` before each commit. After an error, roll back and take a new one.
+ * Writes the indexes: ids, user data and balance history into LSM runs, and failed ids (tombstones)
+ * into transfer_id. Call `save` before each commit. After an error, roll back and create a new
+ * instance.
  */
 export class BulkIndexes {
   readonly #database: Database;
@@ -39,7 +40,10 @@ export class BulkIndexes {
     for (const [index, entries] of transferEntries(rows)) this.#runs.add(index, entries);
   }
 
-  /** Of the rows behind a base only the retired ids are added, for `insertKeptIds` gets all others. */
+  /**
+   * Indexes transfer rows that are kept from before the archive horizon. Of their ids it adds only
+   * the retired ones (too old for new transfers), because `insertKeptIds` receives all others.
+   */
   insertKept(rows: Uint32Array, horizon: Horizon): void {
     indexBlockingRows(this.#database, rows);
     for (const [index, all] of transferEntries(rows)) {
@@ -77,7 +81,10 @@ export class BulkIndexes {
     this.#runs.save(transferCount);
   }
 
-  /** The machine admits no id twice. Checking that for all would cost a read for each random id. */
+  /**
+   * Spot-checks that no transfer in `rows` has a failed id. The state machine already rules that
+   * out, and checking all would cost a read per random id.
+   */
   #assertNew(rows: Uint32Array): void {
     const burnt = tableOf(this.#database, 'transfer_id');
     const step = Math.ceil(rows.length / TRANSFER_ROW_WORDS / CHECKED_IDS) * TRANSFER_ROW_WORDS;

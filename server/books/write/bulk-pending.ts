@@ -29,8 +29,8 @@ const BOOK = `INSERT INTO pending_row (timestamp, state, deadline, resolved, crc
   SELECT ${VALUES} FROM temp.numbers WHERE i < :count`;
 
 /**
- * A pending transfer is resolved once and keeps its deadline. The update changes no row that says
- * otherwise, and the count of changes then tells the caller.
+ * Bulk SQL that resolves pending transfers. It skips a row that is missing, is already resolved or
+ * has another deadline, which the caller detects by the count of changes.
  */
 const RESOLVE = `INSERT INTO pending_row (timestamp, state, deadline, resolved, crc)
   SELECT ${VALUES} FROM temp.numbers
@@ -40,7 +40,7 @@ const RESOLVE = `INSERT INTO pending_row (timestamp, state, deadline, resolved, 
     SET state = excluded.state, resolved = excluded.resolved, crc = excluded.crc
     WHERE pending_row.state = ${PendingState.pending} AND pending_row.deadline = excluded.deadline`;
 
-/** Writes the states of pending transfers. */
+/** Writes the states of pending transfers to the table pending_row, in bulk. */
 export class BulkPending {
   readonly #book: Statement;
   readonly #resolve: Statement;
@@ -51,7 +51,8 @@ export class BulkPending {
   }
 
   /**
-   * A transfer is booked as pending before it is resolved, so all new ones may be written first.
+   * Applies a write batch's PENDING rows: inserts all new pending transfers, then all resolutions.
+   * That order is safe because a transfer is pending before it is resolved.
    */
   putPendings(rows: Uint32Array): void {
     const booked = rows.slice();
@@ -72,7 +73,9 @@ export class BulkPending {
     put(this.#resolve, resolved.subarray(0, resolvedEnd));
   }
 
-  /** Writes the states as they are, into books that have none. */
+  /**
+   * Inserts PENDING rows in any state, as a snapshot carries them. None of them may be stored yet.
+   */
   insertPendings(rows: Uint32Array): void {
     put(this.#book, rows);
   }
@@ -98,7 +101,10 @@ function put(statement: Statement, all: Uint32Array): void {
   }
 }
 
-/** Tells the checksum trees of the rows, and gives the column of their CRC-32s. */
+/**
+ * Records PENDING rows in the Merkle trees of their table and its partial index. Returns their
+ * CRC-32s as a bulk-insert blob.
+ */
 function listRows(database: Database, rows: Uint32Array): Uint32Array {
   const all = tableOf(database, 'pending_row');
   const unresolved = tableOf(database, 'pending_unresolved');

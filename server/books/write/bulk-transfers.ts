@@ -7,12 +7,14 @@ import { BlockPacker } from './block-packer.ts';
 
 const { rowTimestamp } = TransferRowWord;
 
-/** All books of a thread share the packer, for a commit is written without a pause. */
+/**
+ * Packer that all units of a thread share, which is safe because a commit is written synchronously.
+ */
 const packer = new BlockPacker();
 
 /**
- * Writes the rows of transfers. The caller must roll back after an error: with
- * OR FAIL SQLite keeps no copies of pages by which to undo a single statement.
+ * Appends transfer rows to the table transfer_row, in blocks. The caller must roll back after an
+ * error, because with OR FAIL SQLite keeps no journal to undo a single statement.
  */
 export class BulkTransfers {
   readonly #database: Database;
@@ -21,10 +23,13 @@ export class BulkTransfers {
     this.#database = database;
   }
 
-  /** The rows must ascend, and be newer than all in the books. Gives the sum of their CRC-32s. */
+  /**
+   * Appends transfer rows, which must ascend and be newer than all stored rows. Returns the sum of
+   * their CRC-32s.
+   */
   insert(rows: Uint32Array): number {
     if (rows.length === 0) return 0;
-    // Blocks that overlap would hide each other's rows, though their keys differ.
+    // Overlapping blocks would hide each other's rows, although their keys differ.
     const first = u64At(rows, rowTimestamp);
     if (tableOf(this.#database, 'transfer_row').rows({ start: [first], limit: 1 }).length > 0) {
       throw new Error(`row ${first} does not follow those in the books`);
@@ -33,12 +38,18 @@ export class BulkTransfers {
   }
 }
 
-/** Takes a block as other books have stored it. No stored row may lie among its rows. */
+/**
+ * Inserts an already packed block of transfer rows under `key`, its last row's timestamp. Its time
+ * range must contain no stored row.
+ */
 export function insertBlock(database: Database, key: bigint, block: Uint8Array): void {
   tableOf(database, 'transfer_row').insert(key, block);
 }
 
-/** No stored row may lie among these. Gives the sum of their CRC-32s. */
+/**
+ * Packs ascending transfer rows into blocks and inserts them. Their time range must contain no
+ * stored row. Returns the sum of their CRC-32s.
+ */
 export function insertBlocks(database: Database, rows: Uint32Array): number {
   let sum = 0;
   for (let at = 0; at < rows.length; ) {

@@ -34,8 +34,8 @@ const ID_WORDS = ID_BYTES / WORD_BYTES;
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 
 /**
- * An account keeps its id and its handle for ever. The update changes no row that says otherwise,
- * and the count of changes then tells the caller.
+ * Bulk SQL that inserts or overwrites account rows. An account's id and handle never change, so it
+ * skips a row whose stored id differs, which the caller detects by the count of changes.
  */
 const PUT_ACCOUNTS = `INSERT OR FAIL INTO account_row (rowid, id, row)
   SELECT ${numberAt('numbers')} + 1, ${idAt('ids')}, substr(:rows, i * ${ACCOUNT_BYTES} + 1, ${ACCOUNT_BYTES})
@@ -47,8 +47,8 @@ const INSERT_EVENTS = `INSERT OR FAIL INTO event (sequence, row)
   FROM temp.numbers WHERE i < :count`;
 
 /**
- * Writes the tables that take many rows in a commit: each statement splits one blob into thousands
- * of rows. The caller must roll back after an error, for a statement may have been half done.
+ * Writes accounts and audit events in bulk: each statement splits one blob into up to NUMBERS rows.
+ * The caller must roll back after an error, because a statement may be half done.
  */
 export class BulkTables {
   readonly #database: Database;
@@ -62,8 +62,8 @@ export class BulkTables {
   }
 
   /**
-   * Overwrites each handle in the given rows by the row's CRC-32, for the key of the table is the
-   * handle already.
+   * Inserts or overwrites account rows. It modifies `rows`: each handle is replaced by the row's
+   * CRC-32, because the table's key already encodes the handle.
    */
   putAccounts(rows: Uint32Array): void {
     const total = rows.length / ACCOUNT_ROW_WORDS;
@@ -90,8 +90,8 @@ export class BulkTables {
   }
 
   /**
-   * Leaves the events of notes to `NoteWriter`. Gives the sum of the CRC-32s of all, as `eventsSum`
-   * does.
+   * Inserts audit EVENT rows, except those of notes, which `NoteWriter` stores. Returns the sum of
+   * the CRC-32s of all rows, those of notes included.
    */
   insertEvents(rows: Uint32Array): number {
     const events = tableOf(this.#database, 'event');

@@ -129,7 +129,7 @@ test('no id books twice, and what is left is what the horizon keeps', () => {
   ]);
 });
 
-test('a part of a snapshot that a newer base overtakes fails as that, and not as damage', () => {
+test('a snapshot part that a newer base overtakes fails for that reason, and not as corruption', () => {
   const { unit, replica } = archived(1, 50);
   const reader = new SnapshotReader(replica.file, null, 10);
   const chunks = reader.chunks();

@@ -1,11 +1,11 @@
 /**
- * Archived rows are deleted in two stages. `newBase` first computes the horizon's base in a
- * thread of its own, and one commit puts it in force. From then on nothing behind the base is needed
- * but what `Kept` names, and `pruneSteps` deletes the rest in short transactions, between the commits
- * of the unit. SQLite uses the pages again, so the file stops growing but does not shrink.
+ * Archiving has 2 stages. First `newBase` computes the base (the unit's state at the archive
+ * horizon) in its own thread, and one commit makes it current. Older rows are then obsolete, except
+ * those that `KeptReader` retains, and `pruneSteps` deletes them in short transactions between the
+ * unit's commits. SQLite reuses the pages, so the file stops growing but does not shrink.
  *
- * No progress is stored. After a crash the work begins again, and finds less to do. storage/archiver.ts
- * drives both for the units of a server.
+ * No progress is stored: after a crash the work restarts, and finds less to do. storage/archiver.ts
+ * drives both stages.
  */
 
 import type { Database } from 'better-sqlite3';
@@ -45,7 +45,10 @@ interface TableWalk {
   readonly stepRows: number;
 }
 
-/** Call each step in a transaction of `database`. `file` reads what is committed. */
+/**
+ * Deletes the archived rows up to `base`, in small steps. Run each step in its own transaction of
+ * `database`. `file` is a second connection, which reads the committed state.
+ */
 export function* pruneSteps(
   database: Database,
   file: CheckedFile,
@@ -57,7 +60,7 @@ export function* pruneSteps(
   const kept = new Kept(file, base);
   for (const notes of kept.notes()) yield deleteNotes(database, notes, kept.hasNote.bind(kept));
   yield* pruneRows(database, kept, horizon.row, sizes.pruneBlocks);
-  // All that is left leads to rows, and goes if its row has gone.
+  // The remaining tables refer to transfer rows. An entry is deleted if its row is.
   const stored = new StoredRows(file);
   const isGone = (timestamp: bigint): boolean => timestamp <= horizon.row && !stored.at(timestamp);
   const behind = { end: [horizon.row] };
@@ -120,7 +123,10 @@ function rowsOf(database: Database, key: bigint, value: Uint8Array): Uint32Array
   return block.rows;
 }
 
-/** Goes through `range` of a table by its key, and deletes the rows for which `isGone` is true. */
+/**
+ * Scans a key range of a table, and deletes the rows for which `isGone` is true. Yields after every
+ * `stepRows` rows.
+ */
 function* pruneTable(
   { database, stepRows }: TableWalk,
   name: TableName,
@@ -138,7 +144,10 @@ function* pruneTable(
 
 type IsIdGone = (id: Uint32Array, at: number, timestamp: bigint) => boolean;
 
-/** Burnt ids are counted in `meta`, and each step takes off those that it has deleted. */
+/**
+ * Deletes the failed ids (tombstones) for which `isIdGone` is true. Each step subtracts them from
+ * the count and sum in `meta`.
+ */
 function* pruneFailedIds(walk: TableWalk, isIdGone: IsIdGone): Steps {
   const { database } = walk;
   const burnt: Uint32Array[] = [];

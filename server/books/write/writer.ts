@@ -44,16 +44,22 @@ import { BulkTransfers } from './bulk-transfers.ts';
 import { pruneSteps } from './prune.ts';
 
 /**
- * Another program holds a lock on the file. Nothing was done, so the same call can be made again
- * once the lock is gone.
+ * Error for an SQLite file that another program has locked. Nothing was written, so the call can be
+ * retried once the lock is gone.
  */
 export class BooksLocked extends Error {
   override readonly name = 'BooksLocked';
 }
 
-/** Writes one unit's file, in the storage thread. */
+/**
+ * Writes one unit's SQLite file, in the storage thread: commits of write batches, archiving and WAL
+ * upkeep.
+ */
 export class BooksWriter {
-  /** See `Books.holdRuns`. */
+  /**
+   * LSM runs numbered below this are pinned for a snapshot, and are not compacted. While it is
+   * above 0, archiving deletes nothing.
+   */
   runsHeldBelow = 0;
   readonly #unit: number;
   readonly #sizes: WriteSizes;
@@ -67,12 +73,12 @@ export class BooksWriter {
   #balances: BalanceBlocks | null = null;
   #pruning: { readonly file: CheckedFile; readonly steps: Generator<void> } | null = null;
 
-  /** Throws `BooksLocked` while another program has locked the file. */
+  /** Opens the file for writing. Throws `BooksLocked` while another program has locked it. */
   constructor(file: string, unit: number, sizes: WriteSizes = WRITE_SIZES) {
     this.#unit = unit;
     this.#sizes = sizes;
     const database = unlessLocked(() => openToWrite(file));
-    // Waiting for a lock here would hold up all other units.
+    // Waiting for a lock here would stall all other units.
     database.pragma('busy_timeout = 0');
     try {
       addNumbers(database);
@@ -90,8 +96,8 @@ export class BooksWriter {
   }
 
   /**
-   * Nothing of the fold is written if this throws. The fold is used up, unless the error is
-   * `BooksLocked`.
+   * Writes a batch in one transaction, so nothing is written if it throws. The batch's buffers may
+   * be overwritten, so it can be retried only after `BooksLocked`.
    */
   commit(batch: WriteBatch): void {
     assertWriteBatch(batch, this.#unit);
@@ -99,19 +105,20 @@ export class BooksWriter {
     tablesOf(this.#database).indexMin = batch.throughIndex;
   }
 
-  /** Takes a chunk of `newBase`. */
+  /** Stores one chunk of the new archive base that `newBase` computes, in its own transaction. */
   addToBase({ table, rows }: BooksChunk): void {
     const database = this.#database;
     this.#endPruning();
     this.#transaction(() => {
       if (table === SnapshotTable.base) putBase(database, decodeBase(rows));
       else if (table === SnapshotTable.baseParts) putParts(database, partsIn(rows));
-      // A horizon that has come since keeps the same rows up to the former one.
+      // The stored horizon may be newer than this base's, but it keeps the same rows up to the
+      // older horizon.
       else indexKeptRows(database, rows, new Horizon(new BaseReader(database).horizon!));
     });
   }
 
-  /** Deletes some more of what lies behind the base. Gives true once all is done. */
+  /** Runs one step of deleting archived rows. Returns true once all are deleted. */
   prune(): boolean {
     if (this.runsHeldBelow > 0) return false;
     const database = this.#database;
@@ -127,19 +134,22 @@ export class BooksWriter {
     return isDone;
   }
 
-  /** This process has so many open writers, which share the memory for caches. */
+  /** Limits this writer's page cache to its share of the memory for `writers` open writers. */
   shareCache(writers: number): void {
     limitWriterCache(this.#database, writers);
   }
 
-  /** Call this between two commits, after `done` was sent. */
+  /**
+   * Checkpoints or syncs the WAL if it is due. Call it between commits, after replying to the last
+   * one.
+   */
   keepUpWal(): void {
     this.#wal.run();
   }
 
   /**
-   * Takes all commits into the file and cuts the WAL to nothing, so that no former content of a
-   * page is left. The result is false if a reader or another program has prevented that.
+   * Checkpoints and truncates the WAL, so that no old version of a page, such as an erased note,
+   * remains. Returns false if a reader or another program prevented that.
    */
   emptyWal(): boolean {
     return this.#wal.empty();
@@ -236,7 +246,10 @@ export class BooksWriter {
     if (firstKept) seals.delete([0, 0], [firstKept[0]!, -1]);
   }
 
-  /** Writes the rows of crossings, and gives by how much the number of decisions has changed. */
+  /**
+   * Writes a batch's open cross-unit transfers, decisions and channels. Returns the net change in
+   * the number of stored decisions.
+   */
   #writeCrossings({ opened, closed, decisions, channels }: WriteBatch): number {
     let added = decisions.length / DECISION_ROW_WORDS;
     this.#crossings.dropClosed(closed);

@@ -17,8 +17,9 @@ import { newFile, rowsIn } from '../testing/made-books.ts';
 import { BooksWriter } from './writer.ts';
 
 /**
- * Accounts and folds are smaller by the same factor, so a fold changes the same share of accounts
- * as with a million. The pages that every commit writes weigh that much more here.
+ * Factor by which the number of accounts and the write batches are scaled down, so that a batch
+ * changes the same fraction of accounts as with a million. The pages that every commit writes weigh
+ * more by that factor.
  */
 const SCALE = 10;
 const ACCOUNTS = 1_000_000 / SCALE;
@@ -54,7 +55,7 @@ class Unit {
     this.batch(0);
   }
 
-  /** Books transfers until a fold has this size, and commits it. */
+  /** Books transfers until the write batch has `bytes` bytes, and commits it. */
   batch(bytes: number): void {
     while (this.#machine.dirtyBytes < bytes) this.#pay();
     const batch = this.#machine.takeWriteBatch()!;

@@ -1,4 +1,7 @@
-/** Says that what was read can't be what was written. */
+/**
+ * Error for corrupt data in a table of a unit's SQLite file. If it wraps a `cause`, `isCorruption`
+ * decides by that cause.
+ */
 export class BooksDamage extends Error {
   override readonly name = 'BooksDamage';
   readonly table: string;

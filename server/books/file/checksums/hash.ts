@@ -1,5 +1,6 @@
-// Most rows end with their own CRC-32, and the CRC-32 over any such row is the same number. It could
-// not tell a row from its older self, so the trees use xxHash32. Stored trees rest on this file.
+// xxHash32 for the Merkle trees. CRC-32 would not do: most rows end with their own CRC-32, and the
+// CRC-32 over any such row is one constant, so a stale row would pass. Stored trees depend on these
+// functions, which must not change.
 
 const PRIME_1 = 0x9e37_79b1 | 0;
 const PRIME_2 = 0x85eb_ca77 | 0;
@@ -7,13 +8,13 @@ const PRIME_3 = 0xc2b2_ae3d | 0;
 const PRIME_4 = 0x27d4_eb2f;
 const PRIME_5 = 0x1656_67b1;
 
-/** A column has such a value. SQLite gives integers back as `bigint`, and blobs as `Buffer`. */
+/** The value of an SQLite column. Reads return integers as `bigint` and blobs as `Buffer`. */
 export type Value = number | bigint | string | Uint8Array | Uint32Array | null;
 
 const integer = new BigInt64Array(1);
 const halves = new Uint32Array(integer.buffer);
 
-/** Gives the xxHash32 of `count` words from `at`. */
+/** Returns the xxHash32 of `count` words from `at`. */
 export function hashWords(words: Uint32Array, at: number, count: number, seed = 0): number {
   const end = at + count;
   let hash = (seed + PRIME_5) | 0;
@@ -39,8 +40,8 @@ export function hashWords(words: Uint32Array, at: number, count: number, seed = 
 }
 
 /**
- * Hashes the values of a row from the column `first` on, with their types. For one blob of whole
- * words the result is that of `hashWords`.
+ * Hashes a row's values and their types, from column `first` on. For a single blob of whole words
+ * the result equals `hashWords`.
  */
 export function hashValues(row: readonly Value[], first: number): number {
   let hash = 0;
@@ -55,7 +56,10 @@ export function hashValues(row: readonly Value[], first: number): number {
   return hash;
 }
 
-/** Gives the low and the high word of an integer. The next call overwrites them. */
+/**
+ * Returns the low and high 32-bit words of an integer, in a shared array that the next call
+ * overwrites.
+ */
 export function halvesOf(value: number | bigint): Uint32Array {
   if (typeof value === 'bigint') integer[0] = value;
   else {

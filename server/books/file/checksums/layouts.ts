@@ -2,20 +2,30 @@ import { RECORD_KIND } from '../../../../ledger/audit-layout.ts';
 import { EventRowWord, PendingState, WORD_BYTES } from '../../../../ledger/layout.ts';
 import { ERASURE_REASON_WORD, ErasureReason } from '../../../../ledger/note.ts';
 
-/** A row is read and written as the columns of its key, followed by those of its values. */
+/**
+ * Describes a table or index for its Merkle tree. A row is read and written as its key columns,
+ * followed by its value columns.
+ */
 export interface Layout {
-  /** Each column takes so many words in a tree: two for an integer, and more for a blob. */
+  /**
+   * The key columns by name, each with its width in the Merkle tree in words: 2 for an integer,
+   * more for a blob.
+   */
   readonly key: Readonly<Record<string, number>>;
   readonly values?: string;
-  /** An index has those rows of this table that meet the condition. */
+  /** For an index, the name of the indexed table. Undefined for a table. */
   readonly of?: string;
+  /** For a partial index, its SQL condition. */
   readonly where?: string;
 }
 
 const eventByteIs = (word: number, value: number): string =>
   `substr(row, ${word * WORD_BYTES + 1}, 1) = x'${value.toString(16).padStart(2, '0')}'`;
 
-/** A query must have this very condition to use the index event_erasure. */
+/**
+ * SQL condition of the partial index event_erasure: erasures of notes that users requested. A query
+ * must repeat it exactly to use the index.
+ */
 export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
     AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.asked)}`;
 
@@ -24,9 +34,11 @@ const PENDING = { key: { timestamp: INTEGER }, values: 'state, deadline, resolve
 const EVENT = { key: { sequence: INTEGER }, values: 'row' };
 
 /**
- * Each table and index has a tree. Their order is part of the format, so add new ones at the end.
- * Most commits change the first seven, whose top nodes thus share a page with the root.
- * The columns account_row.id and note_row.timestamp only repeat a part of the row for an index.
+ * All tables and indexes that have a Merkle tree. The order is part of the file format, so add new
+ * ones at the end. The first 7 change in most commits, and their top nodes share a page with the
+ * root.
+ * account_row.id and note_row.timestamp are left out, because they only repeat a part of the row
+ * for an index.
  */
 export const LAYOUTS = {
   // The CRC-32 covers all other columns.

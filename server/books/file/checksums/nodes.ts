@@ -5,9 +5,9 @@ import { hashWords } from './hash.ts';
 import { prepared } from './prepared.ts';
 
 /**
- * Row 0 is the root, and the top nodes of the trees follow it. Each other row is a node of a tree
- * or a free one. Rows keep their size and are never deleted, so an erased note leaves no checksum
- * behind (file/note-tables.ts).
+ * Schema of the table that stores the Merkle trees. Row 0 is the common root, followed by each
+ * tree's top node. Every other row is a tree node or a free node. Rows keep their size and are
+ * never deleted, so SQLite leaves no stale copy of an erased note's checksum (file/note-tables.ts).
  */
 export const NODE_TABLE = `
   CREATE TABLE checksum_node (number INTEGER PRIMARY KEY, words BLOB NOT NULL) STRICT;
@@ -15,28 +15,35 @@ export const NODE_TABLE = `
 
 const NODES_A_PAGE = 8;
 export const NODE_WORDS = 252;
-/** A link has the number of a node and its checksum. Number 0 leads nowhere. */
+/** Size of a link to a Merkle tree node: the node's number (0 for none) and its checksum. */
 export const LINK_WORDS = 2;
-/** Each entry of an inner node ends with a link. A free node has only the link to the next one. */
+/**
+ * Word offsets in a Merkle tree node. Each entry of an inner node ends with a link to a child. A
+ * free node contains only the link to the next free node.
+ */
 export const NodeWord = { isInner: 0, entryWords: 1, count: 2, entries: 3 } as const;
-/** The root has the checksum of its other words, and links to the free nodes and to each tree. */
+/**
+ * Word offsets in the Merkle trees' common root: the checksum of its other words, the highest node
+ * number, the link to the free list, and a link to each tree.
+ */
 export const RootWord = { checksum: 0, lastNumber: 1, free: 2, trees: 4 } as const;
 
-/** A connection keeps at most this many nodes that it has read, which take 2 MiB. */
+/** Maximum number of Merkle tree nodes that a connection caches, about 2 MiB. */
 const CACHED_NODES_MAX = 2_048;
 const READ = 'SELECT words FROM checksum_node WHERE number = ?';
 const ADD = `INSERT INTO checksum_node VALUES (?, zeroblob(${4 * NODE_WORDS}))`;
 const WRITE = 'UPDATE checksum_node SET words = ? WHERE number = ?';
 
 /**
- * Stores the nodes of all trees. A node is reached only by a link, which has its checksum, so one
- * that is lost, stale or misplaced shows. A link is given as the words that have it, and its place.
+ * Stores and caches the nodes of all Merkle trees of a file. A node is reached only through a link
+ * that contains its checksum, so a lost, stale or misplaced node is detected. Methods take a link
+ * as the array that contains it and its offset.
  */
 export class Nodes {
   root: Uint32Array = new Uint32Array(NODE_WORDS);
   readonly #database: Database;
   readonly #cached = new Map<number, { readonly checksum: number; readonly node: Uint32Array }>();
-  /** The links to these nodes get their checksums with `save`. */
+  /** Dirty nodes by number. `save` writes them, and updates the checksums in the links to them. */
   readonly #changed = new Map<number, Uint32Array>();
   #hasChanged = false;
 
@@ -44,7 +51,7 @@ export class Nodes {
     this.#database = database;
   }
 
-  /** Begins anew with so many empty trees. */
+  /** Deletes all nodes, and creates `trees` empty trees. */
   clear(trees: number): void {
     this.#database.exec('DELETE FROM checksum_node');
     this.root = new Uint32Array(NODE_WORDS);
@@ -57,7 +64,9 @@ export class Nodes {
     this.save();
   }
 
-  /** Goes on from this value of row 0, and forgets all changes that were not saved. */
+  /**
+   * Verifies and adopts `stored`, the value of row 0, as the root. Discards all unsaved changes.
+   */
   open(stored: unknown): void {
     const root = nodeOf(stored);
     if (root === null || root[RootWord.checksum] !== hashWords(root, 1, NODE_WORDS - 1))
@@ -80,16 +89,23 @@ export class Nodes {
     return node;
   }
 
-  /** Gives a node for the caller to change. The link must be in the root, or in such a node. */
+  /**
+   * Returns the node that the link at `words[at]` leads to, marked dirty so that the caller can
+   * modify it. `words` must be the root or another dirty node.
+   */
   change(words: Uint32Array, at: number): Uint32Array {
     return this.#changed.get(words[at]!) ?? this.#asChanged(words[at]!, this.read(words, at));
   }
 
-  /** Makes an empty node of the same kind as another, and writes the link to it. */
+  /**
+   * Allocates an empty node of the same kind as `like`, and writes its number into the link at
+   * `words[at]`.
+   */
   create(words: Uint32Array, at: number, like: Uint32Array): Uint32Array {
     const { root } = this;
     let number = root[RootWord.free]!;
-    // The last page is filled first, because most commits write it anyway.
+    // Fill the table's last page before using the free list, because most commits write that page
+    // anyway.
     if (number !== 0 && (root[RootWord.lastNumber]! + 1) % NODES_A_PAGE === 0)
       root.set(this.read(root, RootWord.free).subarray(0, LINK_WORDS), RootWord.free);
     else {
@@ -102,14 +118,17 @@ export class Nodes {
     return this.#asChanged(number, node);
   }
 
-  /** The node must have been changed, and the caller must drop the link to it. */
+  /**
+   * Puts a node on the free list. It must be dirty (see `change`), and the caller must remove the
+   * link to it.
+   */
   free(number: number): void {
     const node = new Uint32Array(NODE_WORDS);
     node.set(this.root.subarray(RootWord.free, RootWord.free + LINK_WORDS));
     this.root.set([number, this.#write(number, node)], RootWord.free);
   }
 
-  /** Writes all that has changed, from the leaves up to the root. */
+  /** Writes all dirty nodes, from the leaves up to the root. */
   save(): void {
     if (!this.#hasChanged) return;
     const { root } = this;
@@ -128,7 +147,7 @@ export class Nodes {
     words[at + 1] = this.#write(words[at]!, node);
   }
 
-  /** Gives the node's checksum. */
+  /** Writes a node to SQLite, and returns its checksum. */
   #write(number: number, node: Uint32Array): number {
     const checksum = hashWords(node, 0, NODE_WORDS);
     if (prepared(this.#database, WRITE).run(node, number).changes !== 1) throw this.#damage(number);

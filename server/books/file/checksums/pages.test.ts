@@ -31,7 +31,10 @@ const TRIES = EXHAUSTIVE ? 4 : 1;
 /** The last kind is the flipped bit that hides best: a page counts one row less. */
 const KINDS = [...DAMAGES, 'row lost'] as const;
 
-/** Gives books with rows in every table, what their file held at earlier times, and their next fold. */
+/**
+ * Returns books with rows in every table, earlier contents of their file, and their next write
+ * batch.
+ */
 function fullBooks(seed: number) {
   const replica = new Replica(100_000);
   const unit = new AgingUnit(seed, [replica]);
@@ -68,7 +71,7 @@ function fullBooks(seed: number) {
       channels: channelRow(OTHER_UNIT, round, 0n),
     };
     spy.mockImplementationOnce((batch) => commit({ ...batch, ...crossings }));
-    // Notes get an index of their references only after so many events.
+    // Notes get an index by reference only once a part has PART_SEQUENCES events.
     unit.addAccounts(round === 1n ? 8_100 : 3);
     if (round !== 2n) continue;
     unit.adopt(unit.seal());
@@ -87,7 +90,7 @@ function restore(file: string, bytes: Buffer) {
   writeFileSync(file, bytes);
 }
 
-/** Yields after each damage that it has done to a fresh copy of `bytes`. */
+/** Injects one fault at a time into a fresh copy of `bytes`, and yields after each. */
 function* damages(file: string, bytes: Buffer, older: Buffer[], others: Buffer[]) {
   const random = new Random(SEED);
   restore(file, bytes);
@@ -136,7 +139,7 @@ function compare(what: string, answers: ReturnType<typeof ask>, right: typeof an
   return { failed, wrong: other.filter((name) => !failed.includes(name)) };
 }
 
-test('a damaged page is found or changes no answer, and no commit hides it', () => {
+test('a corrupt page is detected or changes no result, and no commit hides it', () => {
   const [{ bytes, older, batch }, file] = [fullBooks(SEED), newFile()];
   const commit = () => {
     const writer = new BooksWriter(file, 1);
@@ -193,7 +196,7 @@ test('the check finds a wrong key in an inner page, which a scan passes and a se
   expect(() => [...checkBooks(file, 4_096)]).toThrow(/transfer_row.*is missing/);
 });
 
-test('a conversion finds a damaged page, or that changes no answer', () => {
+test('a corrupt page is detected by a conversion, or changes no result', () => {
   const file = oldBooks('16-pruned');
   const [bytes, older, other] = [file, oldBooks('16-pruning'), oldBooks('16')].map((one) =>
     readFileSync(one),

@@ -2,7 +2,7 @@ import type { Database, Statement } from 'better-sqlite3';
 
 const statements = new WeakMap<Database, Map<string, Statement>>();
 
-/** Prepares a statement once for each connection, when it is first needed. */
+/** Returns the prepared statement for `sql`, cached per connection. */
 export function prepared(database: Database, sql: string): Statement {
   const known = statements.get(database) ?? new Map<string, Statement>();
   statements.set(database, known);

@@ -6,16 +6,22 @@ import { INTEGER, LAYOUTS, type Layout, TABLE_NAMES, type TableName } from './la
 import type { Nodes } from './nodes.ts';
 import { compare, Tree, type Visit } from './tree.ts';
 
-/** A row stands for its key too. */
+/**
+ * The values of a table's key columns. A whole row can be passed too, because its key columns come
+ * first.
+ */
 export type Key = readonly Value[];
 
-/** Rows come from `start` on, or from the one behind `after`, through `end`. */
+/**
+ * A range of keys in a table. It begins at `start` (inclusive) or `after` (exclusive), and ends at
+ * `end` (inclusive). A missing bound is open.
+ */
 export interface Range {
   readonly start?: Key | undefined;
   readonly after?: Key | undefined;
   readonly end?: Key | undefined;
   readonly limit?: number;
-  /** The keys descend, so `start` is the greatest. */
+  /** Whether to scan in descending order. `start` is then the greatest key. */
   readonly reversed?: boolean | undefined;
 }
 
@@ -33,19 +39,22 @@ interface Connection {
 const PAGE_ROWS_MAX = 512;
 const SIGN_BIT = 0x8000_0000;
 
-/** One table or index together with its tree. Reads throw `BooksDamage` unless the two agree. */
+/**
+ * Access to one SQLite table or index together with its Merkle tree. Writes update both, and reads
+ * throw `BooksDamage` unless they agree.
+ */
 export class Table {
   readonly #connection: Connection;
   readonly #name: TableName;
   readonly #layout: Layout;
   readonly #tree: Tree;
-  /** The columns of the key take so many words each, and so many together. */
+  /** Width of each key column in the Merkle tree, in words. */
   readonly #widths: readonly number[];
   readonly #keyWords: number;
-  /** These are the names of the key's columns, and of all columns, for SQL. */
+  /** The names of the key columns, comma-separated for SQL. */
   readonly #key: string;
   readonly #columns: string;
-  /** These indexes have some of the rows under the same keys. */
+  /** The table's partial indexes, which hold some of its rows under the same keys. */
   readonly #partial: readonly TableName[];
   readonly #entry: Uint32Array;
   readonly #statements: Record<string, Statement> = {};
@@ -67,7 +76,7 @@ export class Table {
     this.#entry = new Uint32Array(this.#keyWords + 1);
   }
 
-  /** This changes when any row does. */
+  /** Top hash of the table's Merkle tree. It changes whenever a row does. */
   get checksum(): number {
     return this.#connection.atomically(() => this.#tree.checksum);
   }
@@ -80,7 +89,7 @@ export class Table {
     return this.rows<Row>({ start: key, end: key, limit: 1 })[0];
   }
 
-  /** Gives the row of a table that always has one. */
+  /** Returns the row of a single-row table. Throws `BooksDamage` for any other number of rows. */
   only<Row extends Value[]>(): Row {
     const rows = this.rows<Row>();
     if (rows.length !== 1) throw this.#damage(`it has ${rows.length} rows instead of one`);
@@ -91,10 +100,14 @@ export class Table {
     return this.rows<Row>({ reversed: true, limit: 1 })[0];
   }
 
+  /**
+   * Returns the rows in `range`. The Merkle tree says which rows exist, and SQLite must return
+   * exactly those.
+   */
   rows<Row extends Value[]>(range: Range = {}): Row[] {
     return this.#connection.atomically(() => {
       const count = this.#walk(range, () => true);
-      // At the end of the table, one more row is asked for to see that there is none.
+      // At the end of the table, request one extra row to verify that there is none.
       const asked = range.end === undefined && count !== range.limit ? count + 1 : count;
       if (asked === 0) return [];
       const rows = this.#select(range, asked, 'rows') as Row[];
@@ -109,7 +122,10 @@ export class Table {
     });
   }
 
-  /** Yields rows in growing pages, so that a caller who stops early has read few in vain. */
+  /**
+   * Yields the rows of a range in batches of doubling size, so that a caller who stops early wastes
+   * few reads.
+   */
   *pages<Row extends Value[]>(range: Omit<Range, 'limit'> = {}): Generator<Row[]> {
     for (let limit = 2, { after } = range; ; limit = Math.min(2 * limit, PAGE_ROWS_MAX)) {
       const rows = this.rows<Row>({ ...range, after, limit });
@@ -124,8 +140,9 @@ export class Table {
   }
 
   /**
-   * Reads all rows, and yields between two transactions. It also searches for each by its key: a scan
-   * does not read the keys in SQLite's inner pages, and one wrong key there hides rows from a search.
+   * Verifies all rows against the Merkle tree, and yields between transactions. It also looks up
+   * each row by key, because a scan doesn't read the keys in SQLite's interior pages, where one
+   * wrong key hides rows from lookups.
    */
   *check(): Generator<void> {
     const { of, where = 'TRUE' } = this.#layout;
@@ -145,8 +162,9 @@ export class Table {
   }
 
   /**
-   * Reads a table whose value is one blob of words, and joins these, which takes a quarter of the time
-   * of `rows`. `wordsAt` gives the length of the value at a place.
+   * Returns the concatenated values of a range, for a table whose value is one blob of words. It
+   * takes a quarter of the time of `rows`. `wordsAt` must return the length of the value that
+   * starts at `at`.
    */
   joined(range: Range, wordsAt: (values: Uint32Array, at: number) => number): Uint32Array {
     return this.#connection.atomically(() => {
@@ -173,7 +191,7 @@ export class Table {
     this.list(...row);
   }
 
-  /** Overwrites the row in its place, or inserts it if there is none with its key. */
+  /** Updates the row in place, or inserts it if its key is new. */
   put(...row: Value[]): void {
     const columns = this.#layout.values ?? this.#key;
     const key = row.slice(0, this.#widths.length);
@@ -185,7 +203,7 @@ export class Table {
     else this.list(...row);
   }
 
-  /** Deletes the rows from `start` through `end`, and gives their number. */
+  /** Deletes the rows with keys from `start` through `end`, and returns their number. */
   delete(start: Key, end: Key = start): number {
     const { length } = this.#widths;
     const count = this.unlist({ start, end });
@@ -203,17 +221,23 @@ export class Table {
     this.#connection.database.exec(`DELETE FROM ${this.#name}`);
   }
 
-  /** Tells the tree of a row that the caller has written by its own SQL. */
+  /** Records a row in the Merkle tree only. Use it after writing the row with your own SQL. */
   list(...row: Value[]): void {
     this.#list(row, hashValues(row, this.#widths.length));
   }
 
-  /** Does `list` for a row whose value is the `count` words from `at`. */
+  /**
+   * Records in the Merkle tree only a row with an integer key, whose value is the `count` words
+   * from `words[at]`.
+   */
   listWords(key: number | bigint, words: Uint32Array, at: number, count: number): void {
     this.#list([key], hashWords(words, at, count));
   }
 
-  /** Lists all rows that SQLite gives, unchecked, and yields after each page. */
+  /**
+   * Builds the Merkle tree from the rows that SQLite has, which it can't verify. Yields after each
+   * batch.
+   */
   *listAll(): Generator<void> {
     for (let after: Key | undefined; ; yield) {
       const rows = this.#select({ after }, PAGE_ROWS_MAX, 'rows');
@@ -227,7 +251,10 @@ export class Table {
     }
   }
 
-  /** Tells the tree that these rows are gone, and gives their number. */
+  /**
+   * Removes a range of rows from the Merkle trees of the table and its partial indexes, but not
+   * from SQLite. Returns their number.
+   */
   unlist({ start, end }: Range): number {
     return this.#connection.atomically(() => {
       for (const index of this.#partial) this.#connection.get(index).unlist({ start, end });
@@ -248,7 +275,7 @@ export class Table {
     });
   }
 
-  /** Visits the tree's entries in the range, and counts them. */
+  /** Visits the Merkle tree's entries in the range, and returns their number. */
   #walk({ start, after, end, limit = Infinity, reversed = false }: Range, visit: Visit): number {
     if (limit <= 0) return 0;
     const keyWords = this.#keyWords;
@@ -264,7 +291,10 @@ export class Table {
     return count;
   }
 
-  /** Asks SQLite for so many rows from the beginning of the range. */
+  /**
+   * Queries SQLite for `count` rows from the start of the range, unverified. With 'joined' it
+   * returns their values as one blob.
+   */
   #select({ start, after, reversed }: Range, count: number, form: 'rows' | 'joined'): Value[][] {
     const from = after ?? start;
     const relation = from ? (reversed ? '<' : '>') + (after ? '' : '=') : '';
@@ -272,7 +302,7 @@ export class Table {
     const name = form + relation + order;
     if (this.#statements[name] === undefined) {
       const { of, where = 'TRUE', values } = this.#layout;
-      // With a bare variable as its limit, SQLite would compile the statement anew for each call.
+      // With a bare variable as LIMIT, SQLite would recompile the statement on each call.
       const rows = `SELECT ${this.#columns} FROM ${of ? `${of} INDEXED BY ` : ''}${this.#name}
         WHERE ${where} AND ${from ? this.#keyIs(relation) : 'TRUE'}
         ORDER BY ${this.#key.replace(/\w+/g, `$& ${order}`)} LIMIT +?`;
@@ -287,7 +317,10 @@ export class Table {
     ) as Value[][];
   }
 
-  /** Tells whether SQLite has given the row of the entry at `at`. No table has a float. */
+  /**
+   * Whether a row from SQLite matches the key and checksum of the tree entry at `words[at]`. A
+   * `number` in it is a float, which no table has.
+   */
   #isRow(row: Key, words: Uint32Array, at: number): boolean {
     return (
       !row.some((value) => typeof value === 'number') &&
@@ -296,7 +329,10 @@ export class Table {
     );
   }
 
-  /** Gives words that sort as the key does in SQLite. A short blob is filled with zeros. */
+  /**
+   * Encodes a key as words that sort in the same order as the key does in SQLite. Short blobs are
+   * padded with zeros.
+   */
   #keyOf(key: Key, words: Uint32Array = new Uint32Array(this.#keyWords)): Uint32Array {
     for (let column = 0, at = 0; at < this.#keyWords; at += this.#widths[column++]!) {
       const value = key[column];

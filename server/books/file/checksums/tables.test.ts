@@ -100,7 +100,7 @@ test('the trees stop growing when most old rows are deleted', () => {
   });
 });
 
-test('a disk that loses a whole commit is found by a reader that was told of it', () => {
+test('a commit that the disk has lost is detected by a reader that knows its index', () => {
   const books = new MadeBooks(4);
   const reader = new BooksReader(books.file);
   reader.committed(reader.index() + 1);

@@ -7,32 +7,41 @@ import { prepared } from './prepared.ts';
 import { Table } from './table.ts';
 
 /**
- * SQLite believes its pages. One that is corrupt, stale or misplaced can hide a row or bring an old
- * one back, and no checksum within a row shows that. So each table and index has a Merkle tree with
- * the key and the checksum of every row (tree.ts). The trees hang from one root (nodes.ts), and change
- * in the same transaction as their tables.
+ * Merkle trees over SQLite tables. SQLite trusts its pages, so a corrupt, stale or misplaced one
+ * can hide a row or bring back an old one, which no checksum within a row reveals. So each table
+ * and index has a Merkle tree with the key and checksum of every row (tree.ts). The trees share one
+ * root (nodes.ts), and change in the same transaction as their tables.
  *
- * A read asks the tree which rows there are, and SQLite must then give exactly those (table.ts). A
- * write puts into the tree what was meant to be stored, never what is read back. So a read gives what
- * was written, "not found" included, or throws `BooksDamage`. No result may rest on other SQL.
+ * A read asks the tree which rows exist, and SQLite must return exactly those (table.ts). A write
+ * puts into the tree what was meant to be stored, never what is read back. So a read returns what
+ * was written, "not found" included, or throws `BooksDamage`. No result may depend on SQL that
+ * bypasses the trees.
  *
- * The root must fit the row of `meta`. If both are stale, the books are behind the log, which a start
- * sees, or behind `indexMin`.
+ * The root must match the row of `meta`. If both are stale, the file is behind the Raft log, which
+ * is detected at startup, or behind `indexMin`.
  */
 
 const STATE = 'SELECT words, crc, applied_index FROM checksum_node, meta WHERE number = 0';
 
 const connections = new WeakMap<Database, Tables>();
 
-/** The tables of the books, as one connection sees them. */
+/**
+ * One connection's access to the tables of a unit's SQLite file, verified by their Merkle trees.
+ */
 export class Tables {
-  /** The books are known to have the log's entries up to here. */
+  /**
+   * Raft log index that the file is known to have committed. An older state of the file is reported
+   * as corruption (a lost write).
+   */
   indexMin = 0;
   readonly database: Database;
   readonly nodes: Nodes;
   readonly #tables = new Map<TableName, Table>();
   #isInside = false;
-  /** These two were last found to fit each other. */
+  /**
+   * The Merkle root's checksum and the `meta` row's CRC-32 that were last verified to match. The
+   * check is skipped while both stay unchanged.
+   */
   #fitting: { readonly root: unknown; readonly meta: unknown } | null = null;
 
   constructor(database: Database) {
@@ -46,9 +55,9 @@ export class Tables {
   }
 
   /**
-   * Runs `work` on one state of the file, and saves the trees after it. Each method of a table does
-   * this by itself, but many are faster in one call. A caller who has begun the transaction must roll
-   * it back after an error.
+   * Runs `work` in one transaction, and then saves the Merkle trees. Calls may nest. Every table
+   * method uses it, but grouping many in one call is faster. If the caller began the transaction,
+   * it must roll back after an error.
    */
   atomically<T>(work: () => T): T {
     if (this.#isInside) return work();
@@ -68,11 +77,14 @@ export class Tables {
     }
   }
 
-  /** Makes all trees anew: those of these tables from their rows as they are, and the others empty. */
+  /**
+   * Rebuilds the Merkle trees: from the current rows for `meta` and the tables in `names`, and
+   * empty for all others. Yields the table's name after each batch of rows.
+   */
   *build(names: readonly TableName[] = TABLE_NAMES): Generator<TableName> {
     const crc = this.database.prepare('SELECT crc FROM meta').pluck().get() as Value;
     this.nodes.clear(TABLE_NAMES.length);
-    // There is no root to check until it has the row of `meta`.
+    // Skip the check of the root, which can't pass until it covers the row of `meta`.
     this.#isInside = true;
     try {
       this.get('meta').list(1, crc);
@@ -83,7 +95,9 @@ export class Tables {
     for (const name of names) for (const _ of this.get(name).listAll()) yield name;
   }
 
-  /** Reads all rows of all tables and indexes, and yields between two transactions. */
+  /**
+   * Verifies all tables and indexes against their Merkle trees, and yields between transactions.
+   */
   *check(): Generator<void> {
     for (const name of TABLE_NAMES) yield* this.get(name).check();
   }

@@ -8,16 +8,19 @@ import {
   RootWord,
 } from './nodes.ts';
 
-/** Gets the words that have an entry, and its place. The walk goes on while the result is true. */
+/**
+ * Callback for each Merkle tree entry, which starts at `words[at]`. Return false to stop the walk.
+ */
 export type Visit = (words: Uint32Array, at: number) => boolean;
 
 /**
- * A B-tree whose leaves have an entry for each row of one table: the words of its key, and its
- * checksum. No key below an entry of an inner node is less than that entry's.
+ * The Merkle tree of one table, shaped as a B+ tree. Leaves have an entry for each row: its key and
+ * its checksum. An inner entry has a lower bound of its child's keys, and the child's number and
+ * checksum.
  */
 export class Tree {
   readonly #nodes: Nodes;
-  /** The link to the top node has this place in the root. */
+  /** Offset, in the common root of all trees, of the link to this tree's top node. */
   readonly #top: number;
   readonly #keyWords: number;
 
@@ -27,12 +30,12 @@ export class Tree {
     this.#keyWords = keyWords;
   }
 
-  /** This covers all entries that are saved. */
+  /** Checksum of the tree's top node. It covers all entries as of the last save. */
   get checksum(): number {
     return this.#nodes.root[this.#top + 1]!;
   }
 
-  /** Visits the entries from the key `start` on, or down from it. */
+  /** Visits the entries from the key `start` upwards, or downwards if `reversed`. */
   walk(start: Uint32Array, reversed: boolean, visit: Visit): void {
     this.#walk(this.#nodes.read(this.#nodes.root, this.#top), start, reversed, visit);
   }
@@ -51,7 +54,7 @@ export class Tree {
     insert(top, 1, second);
   }
 
-  /** The tree must have the key. */
+  /** Removes the entry with this key, which must exist. */
   remove(key: Uint32Array): void {
     const nodes = this.#nodes;
     const top = nodes.change(nodes.root, this.#top);
@@ -75,7 +78,10 @@ export class Tree {
     return true;
   }
 
-  /** If the node is split, this gives the entry that leads to its second half. */
+  /**
+   * Inserts or replaces an entry in the subtree of `node`. If `node` splits, returns the parent's
+   * entry for the new right half, and otherwise null.
+   */
   #put(node: Uint32Array, entry: Uint32Array, isLast: boolean): Uint32Array | null {
     let i = this.#lastUpTo(node, entry);
     const isAtEnd = isLast && i === node[NodeWord.count]! - 1;
@@ -89,7 +95,11 @@ export class Tree {
     return null;
   }
 
-  /** Most keys ascend, so a node at the end of the tree stays full when it is split. */
+  /**
+   * Inserts `entry` at index `i` of a node. If the node is full, splits it and returns the parent's
+   * entry for the new right half. An append at the tree's right edge leaves the left node full,
+   * because most keys ascend.
+   */
   #insert(node: Uint32Array, i: number, entry: Uint32Array, isAtEnd: boolean): Uint32Array | null {
     const count = node[NodeWord.count]!;
     if (entryAt(node, count + 1) <= NODE_WORDS) {
@@ -107,7 +117,10 @@ export class Tree {
     return toSecond;
   }
 
-  /** Archiving deletes in ascending order, so what stays of a node joins the one before it. */
+  /**
+   * Removes a key from the subtree of `node`. A shrunken child is merged into its left sibling if
+   * it fits, which suits archiving's ascending deletes.
+   */
   #remove(node: Uint32Array, key: Uint32Array): void {
     const nodes = this.#nodes;
     const i = this.#lastUpTo(node, key);
@@ -127,11 +140,11 @@ export class Tree {
     node.fill(0, entryAt(node, --node[NodeWord.count]!));
   }
 
-  /** Gives the last entry whose key is not greater than this one, or -1. */
+  /** Returns the index of the node's last entry whose key is at most `key`, or -1. */
   #lastUpTo(node: Uint32Array, key: Uint32Array): number {
     let from = 0;
     let end = node[NodeWord.count]!;
-    // The last entry is tried first, because most keys ascend.
+    // Try the last entry first, because most keys ascend.
     for (let i = end - 1; from < end; i = (from + end) >>> 1) {
       if (compare(node, entryAt(node, i), key, this.#keyWords) <= 0) from = i + 1;
       else end = i;
@@ -144,7 +157,9 @@ export class Tree {
   }
 }
 
-/** The result has the sign of the difference between two keys. */
+/**
+ * Compares the key at `a[at]` with `key` over `words` words. The result is negative, 0 or positive.
+ */
 export function compare(a: Uint32Array, at: number, key: Uint32Array, words: number): number {
   let word = 0;
   while (word < words - 1 && a[at + word] === key[word]) word++;
@@ -163,7 +178,7 @@ function insert(node: Uint32Array, i: number, entry: Uint32Array): void {
   for (let word = 0; word < entry.length; word++) node[at + word] = entry[word]!;
 }
 
-/** Moves the entries from `first` on to the end of another node. */
+/** Moves the entries of `from`, starting at index `first`, to the end of the node `to`. */
 function move(from: Uint32Array, first: number, to: Uint32Array): void {
   const count = from[NodeWord.count]!;
   to.set(
