@@ -1,12 +1,11 @@
 import { RECORD_WORDS, RESULT_WORDS, ResultWord, SubBatchFlag } from '../../../ledger/layout.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { AccountStatus, InternalStatus } from '../../../ledger/status.ts';
-import { sameId } from '../books/row.ts';
 import { IN_FLIGHT_MS_MAX } from '../limits.ts';
-import { askAccountTimes } from './account-times.ts';
 import type { RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
-import { isLinked } from './routing.ts';
+import { askAccountTimes } from './result-lookups.ts';
+import { twinInChain } from './routing.ts';
 import { unitsOfParts } from './spread-parts.ts';
 
 /** The request whose accounts are completed. */
@@ -61,11 +60,7 @@ export class AccountCompletion {
     const next = () => {
       const early = events.filter((event) => this.#isEarly(event));
       if (early.length === 0) this.#createParts();
-      else {
-        this.#context.later(this.#context.nowMs() + IN_FLIGHT_MS_MAX, () => {
-          if (!this.#request.hasEnded()) this.#askTimes(early);
-        });
-      }
+      else this.#retryLater(() => this.#askTimes(early));
     };
     this.#request.waitFor(
       askAccountTimes(this.#context, this.#records, this.#results, events, next),
@@ -112,11 +107,7 @@ export class AccountCompletion {
         (_, i) => results[i * RESULT_WORDS + ResultWord.status] === InternalStatus.in_flight,
       );
       if (met.length === 0) done();
-      else {
-        this.#context.later(this.#context.nowMs() + IN_FLIGHT_MS_MAX, () => {
-          if (!this.#request.hasEnded()) this.#createPartsIn(unit, met, done);
-        });
-      }
+      else this.#retryLater(() => this.#createPartsIn(unit, met, done));
     });
   }
 
@@ -136,11 +127,13 @@ export class AccountCompletion {
    * same belongs to somebody else, and may be another one.
    */
   #isNamedBefore(event: number): boolean {
-    const [records, id] = [this.#records, event * RECORD_WORDS];
-    for (let other = event - 1; other >= 0 && isLinked(records, other); other -= 1) {
-      if (sameId(records, other * RECORD_WORDS, records, id)) return true;
-    }
-    return false;
+    return twinInChain(this.#records, event) >= 0;
+  }
+
+  #retryLater(retry: () => void): void {
+    this.#context.later(this.#context.nowMs() + IN_FLIGHT_MS_MAX, () => {
+      if (!this.#request.hasEnded()) retry();
+    });
   }
 
   #accountsThere(isAsked: (event: number) => boolean): number[] {

@@ -1,16 +1,15 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import { RECORD_WORDS, RESULT_WORDS, ResultWord } from '../../../ledger/layout.ts';
 import { isNoted } from '../../../ledger/note.ts';
 import { creditHome } from '../../../ledger/spread.ts';
 import { InternalStatus, isRepeated, TransferStatus } from '../../../ledger/status.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
-import type { BundleProgress, GatewayDone, RequestHandle } from './api.ts';
-import { Attempts } from './attempts.ts';
+import { type BundleProgress, type GatewayDone, NO_WORDS, type RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { diskFull, EventRequest } from './event-request.ts';
 import { pickTransfers } from './noted-records.ts';
-
-const NO_WORDS = new Uint32Array(0);
+import { SubBatchPacker } from './sub-batch-packer.ts';
 
 /**
  * Books transfers of different callers that begin in one unit and may cross to any (bundle.ts).
@@ -22,7 +21,7 @@ const NO_WORDS = new Uint32Array(0);
 export class BundleRequest implements RequestHandle {
   readonly #context: GatewayContext;
   readonly #records: Uint32Array;
-  readonly #attempts: Attempts;
+  readonly #packer: SubBatchPacker;
   readonly #results: Uint32Array;
   readonly #progress: BundleProgress;
   readonly #done: GatewayDone;
@@ -40,7 +39,7 @@ export class BundleRequest implements RequestHandle {
   ) {
     this.#context = context;
     this.#records = records;
-    this.#attempts = new Attempts(context, 'transfers', records, count);
+    this.#packer = new SubBatchPacker(context.slab, 'transfers', records, count);
     this.#results = context.slab.take(count * RESULT_WORDS);
     this.#progress = progress;
     this.#done = done;
@@ -48,15 +47,17 @@ export class BundleRequest implements RequestHandle {
     for (let event = 0; event < count; event += 1) this.#awaited.push(event);
   }
 
-  start(unit: number): void {
+  start(unit: number): this {
+    invariant(this.#awaited.length > 1, 'a single transfer has several credit units');
     const answered = (outcome: number, results: Uint32Array): void => {
       if (outcome === ReplyOutcome.diskFull) this.#done(diskFull(unit, sent.mayBeDone), NO_WORDS);
       else if (outcome === ReplyOutcome.unknown) this.#sendByFarUnit(this.#awaited);
       else this.#takeResults(results);
     };
-    const words = this.#attempts.subBatch(this.#awaited, 0, 0);
+    const words = this.#packer.pack(this.#awaited);
     const sent = this.#context.router.request(unit, RequestKind.bundle, words, answered, true);
     this.#sent.add(sent);
+    return this;
   }
 
   cancel(): void {
@@ -95,7 +96,7 @@ export class BundleRequest implements RequestHandle {
           copyWords(results, i * RESULT_WORDS, this.#results, event * RESULT_WORDS, RESULT_WORDS);
         this.#end(events);
       };
-      const own = pickTransfers(records, this.#attempts.notes, events, context.slab);
+      const own = pickTransfers(records, this.#packer.notes, events, context.slab);
       const request = new EventRequest(context, 'transfers', own, events.length, false, answered);
       this.#sent.add(request);
       request.start(true);
@@ -104,6 +105,7 @@ export class BundleRequest implements RequestHandle {
 
   #end(events: readonly number[]): void {
     this.#unsettled -= events.length;
+    invariant(this.#unsettled >= 0, 'a coalesced transfer ends twice');
     if (this.#unsettled > 0) this.#progress(events, this.#results);
     else this.#done(null, this.#results);
   }

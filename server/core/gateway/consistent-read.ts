@@ -33,7 +33,7 @@ import {
 } from '../reads/consistent-reads.ts';
 import { unpackReport } from '../reads/crossing-report.ts';
 import { concat, safeIntegerAt } from '../words.ts';
-import type { GatewayDone, RequestHandle } from './api.ts';
+import { type GatewayDone, NO_WORDS, type RequestHandle } from './api.ts';
 import { consistentCut } from './consistent-cut.ts';
 import type { ReadContext } from './context.ts';
 import { WaitingRead } from './waiting-read.ts';
@@ -46,8 +46,6 @@ interface Place {
   readonly head: Uint32Array;
   readonly runs: Uint32Array;
 }
-
-const NO_WORDS = new Uint32Array(0);
 
 export class ConsistentRead implements RequestHandle {
   readonly #context: ReadContext;

@@ -13,82 +13,86 @@ import {
 import { isRepeated, LINKED_EVENT_CHAIN_OPEN, TransferStatus } from '../../../ledger/status.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../error.ts';
-import {
-  IN_FLIGHT_MS_MAX,
-  IN_FLIGHT_MS_MIN,
-  IN_FLIGHT_WAITED_SHARE,
-  PROMPT_ROUNDS_MAX,
-  ROUND_SENDS_PER_RESULT,
-  ROUND_SIZE_MIN,
-  TURN_PAUSE_MS_MAX,
-  TURNS_STALLED_MS,
-  UNDECIDED_MS_MAX,
-} from '../limits.ts';
+import { UNDECIDED_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
-import type { GatewayDone, RequestHandle } from './api.ts';
+import { type GatewayDone, NO_WORDS, type RequestHandle } from './api.ts';
 import { Attempts } from './attempts.ts';
 import type { GatewayContext } from './context.ts';
 import { findHomes } from './find-homes.ts';
-import { askMissingBalances } from './missing-balances.ts';
 import { nameAccounts } from './name-accounts.ts';
 import { Parts } from './parts.ts';
 import { compareRepeatedNotes } from './repeated-notes.ts';
 import { RequestOrder } from './request-order.ts';
+import { askMissingBalances } from './result-lookups.ts';
+import { RoundSchedule } from './round-schedule.ts';
 import { chainEnd, type EventKind, isLinked, NO_UNIT, Routing } from './routing.ts';
+import { SubBatchPacker } from './sub-batch-packer.ts';
 
 const IMPORTED = { accounts: AccountFlag.imported, transfers: TransferFlag.imported } as const;
-const NO_WORDS = new Uint32Array(0);
 
-/** These events go to one unit in one sub-batch. They ascend, and hold whole chains. */
+/** The events that go to one unit in one sub-batch. */
 interface Group {
   readonly unit: number;
+  /** Whether the events are routed as cross-unit chains, starting in `unit`. */
   readonly isOverUnits: boolean;
-  readonly doubt: number;
+  /** The provisional refusal that the units are to confirm, or 0 for an ordinary attempt. */
+  readonly provisional: number;
+  /** Indexes in the request, ascending. Chains are whole. */
   readonly events: number[];
 }
 
 /**
- * One client request for accounts or transfers on its way through the units (routing.ts).
+ * Takes one client request for accounts or transfers through the units (scatter-gather), in rounds.
+ * Nearly every request needs a single round. An *item* is a single event or a whole linked chain,
+ * and is identified by the index of its first event.
  *
- * It goes in rounds, and nearly always needs one. A round sends all events at once, but for those
- * that must wait for earlier ones (request-order.ts). What the units could not decide is sent again
- * in the next round, each event with its whole chain and with what was learnt (attempts.ts).
+ * 1. `#beginRound` routes the unfinished items, and groups them by unit. It holds back items that
+ *    must wait for earlier ones. Posts and voids without accounts first need a lookup.
+ * 2. `#sendAll` proposes each group to its unit's leader, as one sub-batch.
+ * 3. `#takeResponse` stores the final results, and records why other items were not decided.
+ * 4. `#endRound` goes back to step 1 if items remain, at once or after a backoff.
+ * 5. `#complete` fills in what no single unit could report, and answers the client.
  */
 export class EventRequest implements RequestHandle {
+  /**
+   * - `idle`: before the first round, or between two rounds.
+   * - `inRound`: waiting for the responses of a round.
+   * - `completing`: no further round will follow, and the last reads or writes are in flight.
+   * - `ended`: answered, failed or cancelled.
+   */
+  #state: 'idle' | 'inRound' | 'completing' | 'ended' = 'idle';
   readonly #context: GatewayContext;
   readonly #kind: EventKind;
   readonly #records: Uint32Array;
   readonly #count: number;
-  readonly #stride: number;
-  /** The SubBatchFlag bits of the whole request. Chains over units import nothing. */
-  readonly #flags: number;
   readonly #done: GatewayDone;
+  /** The SubBatchFlag bits that all sub-batches of the request share. */
+  readonly #flags: number;
+  /** Words per result. */
+  readonly #stride: number;
+  /** The results in request order. Status 0 means that the event has no result yet. */
   readonly #results: Uint32Array;
   readonly #routing: Routing;
-  readonly #attempts: Attempts;
-  /** The single events and the first events of chains that had no result when the round began. */
-  #open: number[] = [];
-  #unsettled: number;
-  /** Without chains the records need not be read again, when they have long left the cache. */
-  #hasChains = false;
-  /** Accounts that are created by chains over units. */
-  readonly #overUnits = new Set<number>();
-  /** Requests without an answer. Answered ones are removed, so that repeated ones don't pile up. */
+  readonly #retries: Attempts;
+  readonly #schedule: RoundSchedule;
+  readonly #packer: SubBatchPacker;
+  readonly #pacer: Parts;
+  /** Requests to units that a cancellation must reach. Answered ones of a round are removed. */
   readonly #sent = new Set<RequestHandle>();
-  readonly #parts: Parts;
-  /** Counts the proposals so far. */
+  /** Indexes of the accounts that cross-unit chains create. */
+  readonly #overUnits = new Set<number>();
+  /** Whether any event is linked. If none is, finding an item's end needs no read of cold records. */
+  readonly #hasChains: boolean = false;
+  /** The first event of each item that had no result when the round began. */
+  #unfinished: number[] = [];
+  /** Number of events without a final result. */
+  #resultsMissing: number;
+  /** Number of sub-batches and lookups that the round waits for, plus 1 while it is being sent. */
+  #awaited = 0;
+  /** Number of sub-batches proposed in all rounds. */
   #proposed = 0;
-  /** The round ends when so many more answers have come. */
-  #underWay = 0;
-  /** So many more transfers and chains may be sent in rounds of full size. */
-  #allowance = 0;
-  /** The request made progress at this time last. So many rounds in a row have had no result. */
-  #progressMs: number;
-  #idleRounds = 0;
-  #isAlone = false;
-  #isBundle = false;
-  #ended = false;
+  #isCoalesced = false;
 
   constructor(
     context: GatewayContext,
@@ -99,98 +103,90 @@ export class EventRequest implements RequestHandle {
     done: GatewayDone,
   ) {
     this.#context = context;
-    this.#progressMs = context.nowMs();
     this.#kind = kind;
     this.#records = records;
     this.#count = count;
-    this.#stride = balances ? RESULT_WITH_BALANCES_WORDS : RESULT_WORDS;
-    this.#routing = new Routing(context, kind, records);
-    this.#attempts = new Attempts(context, kind, records, count);
-    const firstFlags = records[TransferWord.codeAndFlags]! >>> 16;
-    this.#flags =
-      (balances ? SubBatchFlag.balances : 0) |
-      ((firstFlags & IMPORTED[kind]) !== 0 ? SubBatchFlag.imported : 0);
-    // An import's crossing must not reach a unit before that unit's own, older transfers.
-    this.#parts = new Parts(context, (this.#flags & SubBatchFlag.imported) === 0);
     this.#done = done;
-    this.#results = context.slab.take(count * this.#stride);
-    this.#unsettled = count;
-  }
-
-  /** A bundle may end before all its transfers have results (api.ts). */
-  start(isBundle = false): void {
-    this.#isBundle = isBundle;
-    for (let event = 0; event < this.#count; event = chainEnd(this.#records, this.#count, event)) {
-      this.#open.push(event);
-      this.#hasChains ||= isLinked(this.#records, event);
+    for (let event = 0; event < count; event = chainEnd(records, count, event)) {
+      this.#unfinished.push(event);
+      this.#hasChains ||= isLinked(records, event);
     }
-    this.#allowance = this.#open.length * ROUND_SENDS_PER_RESULT;
+    const isImport = ((records[TransferWord.codeAndFlags]! >>> 16) & IMPORTED[kind]) !== 0;
+    this.#flags = (balances ? SubBatchFlag.balances : 0) | (isImport ? SubBatchFlag.imported : 0);
+    this.#stride = balances ? RESULT_WITH_BALANCES_WORDS : RESULT_WORDS;
+    this.#results = context.slab.take(count * this.#stride);
+    this.#resultsMissing = count;
+    this.#routing = new Routing(context, kind, records);
+    this.#retries = new Attempts(records, count);
+    this.#schedule = new RoundSchedule(this.#retries, this.#unfinished.length, context.nowMs());
+    this.#packer = new SubBatchPacker(context.slab, kind, records, count);
+    // An import is not paced: a cross-unit transfer must not reach a unit before that unit's own,
+    // older transfers.
+    this.#pacer = new Parts(context, !isImport);
+  }
+
+  /**
+   * Begins the first round. A coalesced request (transfers of independent callers) never backs off:
+   * it ends instead, and leaves status 0 for the transfers that would have to wait.
+   */
+  start(isCoalesced = false): this {
+    invariant(this.#proposed === 0, 'a request is started twice');
+    this.#isCoalesced = isCoalesced;
     this.#beginRound();
+    return this;
   }
 
-  cancel(): void {
-    this.#ended = true;
-    this.#parts.cancel();
-    for (const sent of this.#sent) sent.cancel();
+  // --- 1. Route the unfinished items ---
+
+  #beginRound(): void {
+    if (this.#state === 'ended') return;
+    invariant(this.#state === 'idle' && this.#awaited === 0, 'two rounds of a request overlap');
+    this.#state = 'inRound';
+    const size = this.#schedule.beginRound(this.#unfinished.length);
+    const order = this.#orderOf(size);
+    this.#packer.order = order;
+    this.#retries.beginRound();
+    const groups = new Map<number, Group>();
+    const unrouted: number[] = [];
+    for (let i = 0; i < size; i += 1) {
+      const first = this.#unfinished[i]!;
+      const end = this.#endOf(first);
+      const findings = this.#retries.of(first);
+      const unit = this.#routing.unitOf(first, end, findings);
+      const { isOverUnits } = this.#routing;
+      // A confirming attempt travels in a separate sub-batch, so no unit keeps it in request order.
+      const orderedBy = (findings?.doubt ?? 0) === 0 ? unit : NO_UNIT;
+      if (order?.add(first, end, orderedBy, isOverUnits) === false) continue;
+      if (unit === NO_UNIT) unrouted.push(first);
+      else this.#addToGroup(groups, first, unit, isOverUnits);
+    }
+    this.#awaited += 1;
+    this.#sendAll(groups);
+    this.#lookUpChains(unrouted.filter((first) => isLinked(this.#records, first)));
+    this.#lookUpSingles(unrouted.filter((first) => !isLinked(this.#records, first)));
+    this.#countResponse();
   }
 
+  /** Returns the dependency tracker for a round of `size` items, or null with 1 item or 1 unit. */
+  #orderOf(size: number): RequestOrder | null {
+    if (size === 1 || this.#context.units().length === 1) return null;
+    const first = this.#unfinished[0]!;
+    const span = this.#endOf(this.#unfinished[size - 1]!) - first;
+    const isFresh = this.#proposed === 0 && span === this.#count && !this.#hasChains;
+    return new RequestOrder(this.#context, this.#kind, this.#records, first, span, isFresh);
+  }
+
+  /** Returns the index after the last event of the single event or chain that begins at `first`. */
   #endOf(first: number): number {
     return this.#hasChains ? chainEnd(this.#records, this.#count, first) : first + 1;
   }
 
-  /**
-   * Events that depend on each other one by one need a round each. Such a request runs out of
-   * allowance, so that it does not send all the rest every time.
-   */
-  #beginRound(): void {
-    if (this.#ended) return;
-    const size = this.#roundSize();
-    this.#allowance = Math.max(0, this.#allowance - size);
-    const span = this.#endOf(this.#open[size - 1]!) - this.#open[0]!;
-    const isOrdered = size > 1 && this.#context.units().length > 1;
-    const isFresh = this.#proposed === 0 && span === this.#count && !this.#hasChains;
-    const order = isOrdered
-      ? new RequestOrder(this.#context, this.#kind, this.#records, this.#open[0]!, span, isFresh)
-      : null;
-    this.#attempts.beginRound(order);
-    const groups = new Map<number, Group>();
-    const lost: number[] = [];
-    for (let i = 0; i < size; i += 1) {
-      const first = this.#open[i]!;
-      const end = this.#endOf(first);
-      const found = this.#attempts.of(first);
-      const unit = this.#routing.unitOf(first, end, found);
-      const { isOverUnits } = this.#routing;
-      const hasPlace = unit !== NO_UNIT && (found?.doubt ?? 0) === 0;
-      if (order?.add(first, end, hasPlace ? unit : NO_UNIT, isOverUnits) === false) continue;
-      if (unit === NO_UNIT) lost.push(first);
-      else this.#join(groups, first, unit, isOverUnits);
-    }
-    this.#underWay += 1;
-    this.#sendAll(groups);
-    this.#nameAccounts(lost.filter((first) => isLinked(this.#records, first)));
-    this.#findHomes(lost.filter((first) => !isLinked(this.#records, first)));
-    this.#partEnded();
-  }
-
-  /**
-   * A later event may be prepared in one unit, and hold up an earlier one there, while it gives way to
-   * that in another unit. So where nothing gets a result, every fourth round has the first event alone,
-   * and so have the next ones for as long as it learns something.
-   */
-  #roundSize(): number {
-    const goesOn = this.#isAlone && this.#attempts.hasLearnt;
-    this.#isAlone = this.#idleRounds > 0 && (goesOn || this.#idleRounds % 4 === 0);
-    if (this.#isAlone) return 1;
-    return Math.min(this.#open.length, Math.max(ROUND_SIZE_MIN, this.#allowance));
-  }
-
-  #join(groups: Map<number, Group>, first: number, unit: number, isOverUnits: boolean): void {
-    const doubt = this.#attempts.of(first)?.doubt ?? 0;
-    const key = doubt * 2 ** 17 + unit * 2 + Number(isOverUnits);
+  #addToGroup(groups: Map<number, Group>, first: number, unit: number, isOverUnits: boolean): void {
+    const provisional = this.#retries.of(first)?.doubt ?? 0;
+    const key = provisional * 2 ** 17 + unit * 2 + Number(isOverUnits);
     let group = groups.get(key);
     if (group === undefined) {
-      group = { unit, isOverUnits, doubt, events: [] };
+      group = { unit, isOverUnits, provisional, events: [] };
       groups.set(key, group);
     }
     for (let event = first, end = this.#endOf(first); event < end; event += 1) {
@@ -199,91 +195,60 @@ export class EventRequest implements RequestHandle {
     }
   }
 
-  #sendAll(groups: ReadonlyMap<number, Group>): void {
-    for (const { unit, isOverUnits, doubt, events } of groups.values()) {
-      const flags = this.#flags | (isOverUnits ? SubBatchFlag.overUnits : 0);
-      this.#underWay += 1;
-      const words = events.length * RECORD_WORDS + (this.#attempts.notes?.wordsOfAll(events) ?? 0);
-      this.#parts.add(words * WORD_BYTES, (done) => {
-        const answered = (results: Uint32Array) => {
-          done();
-          this.#answered(events, results);
-        };
-        this.#propose(unit, events, flags, answered, doubt);
-      });
-    }
-  }
-
-  #propose(
-    unit: number,
-    events: readonly number[],
-    flags: number,
-    answered: (results: Uint32Array) => void,
-    doubt = 0,
-  ): void {
-    invariant(unit !== NO_UNIT, 'events are proposed before their unit is known');
-    this.#proposed += 1;
-    const sent = this.#context.router.proposeOrFail(
-      unit,
-      this.#attempts.subBatch(events, flags, doubt),
-      (outcome, results) => {
-        this.#sent.delete(sent);
-        if (outcome === ReplyOutcome.diskFull)
-          this.#fail(diskFull(unit, this.#proposed > 1 || sent.mayBeDone));
-        else answered(results);
-      },
-    );
-    this.#sent.add(sent);
-  }
-
-  /** Looks up the accounts that the posts and voids of these chains leave out, and sends the chains. */
-  #nameAccounts(chains: readonly number[]): void {
+  /** Looks up the accounts that the posts and voids of these chains omit, then sends the chains. */
+  #lookUpChains(chains: readonly number[]): void {
     if (chains.length === 0) return;
+    invariant(this.#kind === 'transfers', 'a chain of accounts has no unit');
     const eventsOf = (first: number) =>
       Array.from({ length: this.#endOf(first) - first }, (_, i) => first + i);
-    const asked: RequestHandle[] = [];
-    const keep = (one: RequestHandle) => {
-      asked.push(one);
-      this.#sent.add(one);
+    const lookups: RequestHandle[] = [];
+    const keep = (lookup: RequestHandle) => {
+      lookups.push(lookup);
+      this.#sent.add(lookup);
     };
-    this.#underWay += 1;
+    this.#awaited += 1;
     const events = chains.flatMap(eventsOf);
-    const { searched } = this.#attempts;
+    const { searched } = this.#retries;
     nameAccounts(this.#context, this.#records, events, searched, keep, (early, ambiguous) => {
-      if (this.#ended) return;
-      for (const one of asked) this.#sent.delete(one);
+      if (this.#state === 'ended') return;
+      for (const lookup of lookups) this.#sent.delete(lookup);
       const [waits, refused] = [new Set(early), new Set(ambiguous)];
       const groups = new Map<number, Group>();
       for (const first of chains) {
         const member = eventsOf(first).findIndex((event) => refused.has(event));
         if (member >= 0) this.#refuseAmbiguous(first, member);
         if (member >= 0 || eventsOf(first).some((event) => waits.has(event))) continue;
-        const found = this.#attempts.named(first);
-        const unit = this.#routing.unitOf(first, this.#endOf(first), found);
-        this.#join(groups, first, unit, this.#routing.isOverUnits);
+        this.#retries.markNamed(first);
+        const unit = this.#routing.unitOf(first, this.#endOf(first), this.#retries.of(first));
+        this.#addToGroup(groups, first, unit, this.#routing.isOverUnits);
       }
       this.#sendAll(groups);
-      this.#partEnded();
+      this.#countResponse();
     });
   }
 
-  #findHomes(events: readonly number[]): void {
+  /** Finds the units of single posts and voids that omit their debit account, then sends them. */
+  #lookUpSingles(events: readonly number[]): void {
     if (events.length === 0) return;
-    this.#underWay += 1;
-    const asked = findHomes(this.#context, this.#records, events, (homes) => {
-      for (const sent of asked) this.#sent.delete(sent);
+    invariant(this.#kind === 'transfers', 'an account has no unit');
+    this.#awaited += 1;
+    const lookups = findHomes(this.#context, this.#records, events, (homes) => {
+      for (const lookup of lookups) this.#sent.delete(lookup);
       const groups = new Map<number, Group>();
       for (const [i, { unit, holds }] of homes.entries()) {
         if (holds.length > 1) this.#refuseAmbiguous(events[i]!, 0);
-        else this.#join(groups, events[i]!, unit, false);
+        else this.#addToGroup(groups, events[i]!, unit, false);
       }
       this.#sendAll(groups);
-      this.#partEnded();
+      this.#countResponse();
     });
-    for (const sent of asked) this.#sent.add(sent);
+    for (const lookup of lookups) this.#sent.add(lookup);
   }
 
-  /** Only the caller knows which of several holds it means. No unit sees the chain, so its ids stay free. */
+  /**
+   * Refuses an item whose event number `member` could post or void any of several pending transfers
+   * with one id. No unit sees the item, so its ids stay unused.
+   */
   #refuseAmbiguous(first: number, member: number): void {
     const count = this.#endOf(first) - first;
     const results = new Uint32Array(count * this.#stride);
@@ -291,18 +256,48 @@ export class EventRequest implements RequestHandle {
       TransferStatus;
     for (let i = 0; i < count; i += 1)
       results[i * this.#stride + ResultWord.status] = i === member ? refusal : linked;
-    this.#keepResults(first, count, results, 0);
+    this.#storeResults(first, count, results, 0);
   }
 
-  #fail(error: EvenkeelError): void {
-    if (this.#ended) return;
-    this.cancel();
-    this.#done(error, NO_WORDS);
+  // --- 2. Send a sub-batch to each unit ---
+
+  #sendAll(groups: ReadonlyMap<number, Group>): void {
+    invariant(this.#awaited > 0, 'a round could end while it is being sent');
+    for (const group of groups.values()) {
+      const { events } = group;
+      const words = events.length * RECORD_WORDS + (this.#packer.notes?.wordsOfAll(events) ?? 0);
+      this.#awaited += 1;
+      this.#pacer.add(words * WORD_BYTES, (release) => this.#send(group, release));
+    }
   }
 
-  /** `events` ascend and hold whole chains, because a chain is never split or sent in part. */
-  #answered(events: readonly number[], results: Uint32Array): void {
-    if (this.#ended) return;
+  #send({ unit, isOverUnits, provisional, events }: Group, release: () => void): void {
+    invariant(provisional === 0 || isOverUnits, 'a provisional refusal is confirmed by one unit');
+    const flags = this.#flags | (isOverUnits ? SubBatchFlag.overUnits : 0);
+    this.#propose(unit, this.#packer.pack(events, flags, provisional, this.#retries), (results) => {
+      release();
+      this.#takeResponse(events, results);
+    });
+  }
+
+  /** Hands a sub-batch to the router, which retries until it is applied or the leader's disk is full. */
+  #propose(unit: number, subBatch: Uint32Array, answered: (results: Uint32Array) => void): void {
+    invariant(unit !== NO_UNIT, 'events are proposed before their unit is known');
+    this.#proposed += 1;
+    const sent = this.#context.router.proposeOrFail(unit, subBatch, (outcome, results) => {
+      this.#sent.delete(sent);
+      if (outcome !== ReplyOutcome.diskFull) answered(results);
+      else this.#end(diskFull(unit, this.#proposed > 1 || sent.mayBeDone));
+    });
+    this.#sent.add(sent);
+  }
+
+  // --- 3. Take each unit's response ---
+
+  /** Takes the results of one sub-batch, whose `events` ascend and contain only whole chains. */
+  #takeResponse(events: readonly number[], results: Uint32Array): void {
+    if (this.#state === 'ended') return;
+    invariant(this.#state === 'inRound', 'a sub-batch is answered after its round');
     const stride = this.#stride;
     for (let i = 0; i < events.length; ) {
       const first = events[i]!;
@@ -310,20 +305,21 @@ export class EventRequest implements RequestHandle {
       invariant(events[i + count - 1] === first + count - 1, 'a chain was sent in part');
       let isFinal = true;
       for (let k = i; k < i + count; k += 1) isFinal &&= !isRepeated(results[k * stride]!);
-      if (isFinal || !this.#attempts.learn(first, count, results.subarray(i * stride), stride)) {
-        this.#keepResults(first, count, results, i * stride);
+      if (isFinal || !this.#retries.record(first, count, results.subarray(i * stride), stride)) {
+        this.#storeResults(first, count, results, i * stride);
       }
       i += count;
     }
-    this.#partEnded();
+    this.#countResponse();
   }
 
-  #keepResults(first: number, count: number, results: Uint32Array, from: number): void {
+  /** Stores the final results of one single event or chain, which begin at word `from`. */
+  #storeResults(first: number, count: number, results: Uint32Array, from: number): void {
     const stride = this.#stride;
     copyWords(results, from, this.#results, first * stride, count * stride);
     for (let at = first * stride; at < (first + count) * stride; at += stride) {
-      // Only the unit knows that its rules are too old for this crossing. That may last for hours,
-      // and waiting for it would hold up everything that comes after it on a stream.
+      // A retry status is final only if the unit's rules are too old for this cross-unit transfer.
+      // That may last for hours, and waiting would block everything behind it on a stream.
       if (isRepeated(this.#results[at + ResultWord.status]!)) {
         this.#results[at + ResultWord.status] = TransferStatus.crossing_chain_unsupported;
       }
@@ -332,94 +328,97 @@ export class EventRequest implements RequestHandle {
     if (last === this.#count - 1 && isLinked(this.#records, last)) {
       this.#results[last * stride + ResultWord.status] = LINKED_EVENT_CHAIN_OPEN;
     }
-    this.#attempts.settle(first, this.#results, stride);
-    this.#unsettled -= count;
-    invariant(this.#unsettled >= 0, 'an event has got two results');
+    this.#retries.restoreTimestamp(first, this.#results, stride);
+    this.#resultsMissing -= count;
+    invariant(this.#resultsMissing >= 0, 'an event has got two results');
   }
 
-  #partEnded(): void {
-    this.#underWay -= 1;
-    if (this.#underWay > 0 || this.#ended) return;
-    if (this.#unsettled === 0) {
-      this.#finish();
-      return;
-    }
-    const before = this.#open.length;
-    // No status is 0.
-    this.#open = this.#open.filter((first) => this.#results[first * this.#stride] === 0);
-    const settled = before - this.#open.length;
+  #countResponse(): void {
+    invariant(this.#awaited > 0, 'a round gets more responses than it waits for');
+    this.#awaited -= 1;
+    if (this.#awaited > 0 || this.#state === 'ended') return;
+    if (this.#resultsMissing === 0) this.#complete();
+    else this.#endRound();
+  }
+
+  // --- 4. Retry the items that have no result ---
+
+  #endRound(): void {
+    invariant(this.#sent.size === 0, 'a round ends while some of its events are in flight');
+    this.#state = 'idle';
+    const before = this.#unfinished.length;
+    this.#unfinished = this.#unfinished.filter((i) => this.#results[i * this.#stride] === 0);
     const nowMs = this.#context.nowMs();
-    this.#allowance += settled * ROUND_SENDS_PER_RESULT;
-    this.#idleRounds = settled > 0 ? 0 : this.#idleRounds + 1;
-    const { hasAdvanced, hasLearnt, metUndecided } = this.#attempts;
-    const isProgress = settled > 0 || hasAdvanced;
-    if (isProgress) this.#progressMs = nowMs;
-    if (isProgress || (hasLearnt && this.#idleRounds <= PROMPT_ROUNDS_MAX)) this.#beginRound();
-    else if (this.#isBundle) this.#finish();
-    else if (metUndecided && nowMs - this.#progressMs >= UNDECIDED_MS_MAX) this.#fail(undecided());
-    else this.#context.later(nowMs + this.#pauseMs(nowMs), () => this.#beginRound());
+    const next = this.#schedule.endRound(before - this.#unfinished.length, nowMs);
+    if (next === 'retryNow') this.#beginRound();
+    else if (this.#isCoalesced) this.#complete();
+    else if (next === 'timeOut') this.#end(undecided());
+    else {
+      const pauseMs = this.#schedule.backoffMs(nowMs, this.#context.random());
+      this.#context.later(nowMs + pauseMs, () => this.#beginRound());
+    }
   }
 
-  #pauseMs(nowMs: number): number {
-    const waitedMs = nowMs - this.#progressMs;
-    const doubled = Math.min(IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN * 2 ** (this.#idleRounds - 1));
-    // The request may have an account's turn, and others wait for as long as it pauses. One that
-    // has given way costs three entries and an audit record each time, so it is asked less often.
-    const mayHaveTurn = this.#attempts.waitsAtFirst && waitedMs < TURNS_STALLED_MS;
-    const pauseMs = mayHaveTurn
-      ? Math.min(doubled, TURN_PAUSE_MS_MAX)
-      : Math.max(doubled, waitedMs * IN_FLIGHT_WAITED_SHARE);
-    // The pause is up to half as long again, at random, so that two that give way to each other don't
-    // meet for ever.
-    return pauseMs * (1 + this.#context.random() / 2 ** 33);
-  }
+  // --- 5. Complete the results, and answer ---
 
-  #finish(): void {
-    invariant(
-      this.#sent.size === 0,
-      'a request is finished while some of its events are under way',
-    );
-    const [records, results] = [this.#records, this.#results];
-    if (this.#kind === 'accounts') {
-      const rest = {
-        waitFor: (sent: readonly RequestHandle[], next: () => void) => this.#waitFor(sent, next),
-        propose: this.#propose.bind(this),
-        end: () => this.#end(),
-        hasEnded: () => this.#ended,
-      };
-      new AccountCompletion(this.#context, records, results, this.#overUnits, rest).start();
-    } else if (this.#stride === RESULT_WORDS) this.#compareNotes();
+  #complete(): void {
+    invariant(this.#sent.size === 0, 'a request completes while events are in flight');
+    invariant(this.#resultsMissing === 0 || this.#isCoalesced, 'an event ends without a result');
+    this.#state = 'completing';
+    if (this.#kind === 'accounts') this.#completeAccounts();
+    else if (this.#stride === RESULT_WORDS) this.#compareNotes();
     else {
       const next = () => this.#compareNotes();
-      this.#waitFor(askMissingBalances(this.#context, records, results, next), next);
+      this.#waitFor(askMissingBalances(this.#context, this.#records, this.#results, next), next);
     }
   }
 
+  #completeAccounts(): void {
+    new AccountCompletion(this.#context, this.#records, this.#results, this.#overUnits, {
+      waitFor: (sent, next) => this.#waitFor(sent, next),
+      propose: (unit, events, flags, answered) =>
+        this.#propose(unit, this.#packer.pack(events, flags), answered),
+      end: () => this.#end(null),
+      hasEnded: () => this.#state === 'ended',
+    }).start();
+  }
+
+  /** Compares the notes of transfers that already exist with the stored notes, then answers. */
   #compareNotes(): void {
-    const { notes } = this.#attempts;
-    const next = (error: EvenkeelError | null) =>
-      error === null ? this.#end() : this.#fail(error);
+    const { notes } = this.#packer;
+    const end = (error: EvenkeelError | null) => this.#end(error);
     const sent =
       notes &&
-      compareRepeatedNotes(this.#context, this.#records, notes, this.#results, this.#stride, next);
-    if (sent === null) this.#end();
+      compareRepeatedNotes(this.#context, this.#records, notes, this.#results, this.#stride, end);
+    if (sent === null) this.#end(null);
     else this.#sent.add(sent);
   }
 
-  /** The last answer calls `next`. If nothing was sent, it is called here. */
-  #waitFor(sent: readonly RequestHandle[], next: () => void): void {
-    for (const one of sent) this.#sent.add(one);
-    if (sent.length === 0) next();
+  /** Keeps lookups whose last response calls `next`. If there are none, calls `next` itself. */
+  #waitFor(lookups: readonly RequestHandle[], next: () => void): void {
+    for (const lookup of lookups) this.#sent.add(lookup);
+    if (lookups.length === 0) next();
   }
 
-  #end(): void {
-    if (!this.#ended) this.#done(null, this.#results);
+  /** Answers the client with the results or with the error, unless the request has ended. */
+  #end(error: EvenkeelError | null): void {
+    if (this.#state === 'ended') return;
+    invariant(error !== null || this.#state === 'completing', 'a request succeeds within a round');
+    if (error === null) this.#state = 'ended';
+    else this.cancel();
+    this.#done(error, error === null ? this.#results : NO_WORDS);
+  }
+
+  cancel(): void {
+    this.#state = 'ended';
+    this.#pacer.cancel();
+    for (const sent of this.#sent) sent.cancel();
   }
 }
 
 /**
- * `mayBeDone` says that other units, or an earlier try, may have done a part. With the same ids the
- * request can be sent again.
+ * Returns the `disk_full` error for a write that a unit's leader has refused. `mayBeDone` means that
+ * other units, or an earlier attempt, may have booked a part. Retrying with the same ids is safe.
  */
 export function diskFull(unit: number, mayBeDone: boolean): EvenkeelError {
   const known = mayBeDone ? '' : ': nothing is booked';

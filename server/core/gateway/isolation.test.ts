@@ -16,7 +16,7 @@ import type { Result } from '../../../ledger/testing/commands.ts';
 import { packTransfers } from '../../../ledger/testing/records.ts';
 import { accountIn } from '../../../ledger/testing/slots.ts';
 import { TURNS_STALLED_MS, UNDECIDED_MS_MAX } from '../limits.ts';
-import { Attempts } from './attempts.ts';
+import { SubBatchPacker } from './sub-batch-packer.ts';
 import { BareCluster, type Call } from './testing/bare-cluster.ts';
 
 // `a` and `c` share a unit, `b` and `d` another, and `e` has the third. `nobody` would be with `b`.
@@ -591,9 +591,10 @@ describe('a chain over units', () => {
     ['no refusal', 0, 1, 0],
   ])("gives way if a broken peer's doubt names %s", (_, member, unit, status) => {
     const { cluster } = setUp();
-    const attempts = new Attempts(cluster.context, 'transfers', packTransfers([pay(a, c, 1n)]), 1);
+    const records = packTransfers([pay(a, c, 1n)]);
+    const packer = new SubBatchPacker(cluster.context.slab, 'transfers', records, 1);
     const doubt = doubtOf(doubtStatus(unit, status), member);
-    const { words } = cluster.of(1).commit(attempts.subBatch([0], SubBatchFlag.overUnits, doubt));
+    const { words } = cluster.of(1).commit(packer.pack([0], SubBatchFlag.overUnits, doubt));
     expect([words[0], cluster.of(1).plain.openCrossingCount]).toEqual([
       InternalStatus.gives_way,
       0,

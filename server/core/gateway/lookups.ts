@@ -42,13 +42,8 @@ export class AccountLookup implements RequestHandle {
   readonly #sent: RequestHandle[] = [];
 
   constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
-    const byUnit: { unit: number; positions: number[] }[] = [];
-    for (let i = 0; i < count; i += 1) {
-      const unit = context.unitOf(ids, i * 4);
-      const known = byUnit.find((candidate) => candidate.unit === unit);
-      if (known === undefined) byUnit.push({ unit, positions: [i] });
-      else known.positions.push(i);
-    }
+    const all = Array.from({ length: count }, (_, i) => i);
+    const byUnit = Map.groupBy(all, (i) => context.unitOf(ids, i * 4));
     const found: Found = new Array(count).fill(undefined);
     const parts: Found[] = [];
     let waiting = 0;
@@ -65,10 +60,8 @@ export class AccountLookup implements RequestHandle {
         }),
       );
     };
-    for (const { unit, positions } of byUnit) ask(unit, positions, found);
-    const spread = byUnit.flatMap(({ positions }) =>
-      positions.filter((position) => isSpreadId(ids, position * 4)),
-    );
+    for (const [unit, positions] of byUnit) ask(unit, positions, found);
+    const spread = [...byUnit.values()].flat().filter((i) => isSpreadId(ids, i * 4));
     if (spread.length === 0) return;
     for (const unit of unitsOfParts(context)) {
       const part: Found = [];

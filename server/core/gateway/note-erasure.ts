@@ -140,14 +140,11 @@ export class NoteErasure implements RequestHandle {
     const hadNote = ({ status }: ErasureResult) =>
       status !== ErasureStatus.noNote && status !== ErasureStatus.notFound;
     if (this.#request.isDryRun || !results.some(hadNote)) this.#done(null, results);
-    else
-      this.#erase(
-        subjects.flatMap(({ notes }) => notes),
-        results,
-      );
+    else this.#erase(subjects, results);
   }
 
-  #erase(targets: readonly Target[], results: readonly ErasureResult[]): void {
+  #erase(subjects: readonly Subject[], results: readonly ErasureResult[]): void {
+    const targets = subjects.flatMap(({ notes }) => notes);
     const byUnit = Map.groupBy(targets, ({ unit }) => unit);
     const units = this.#context.units();
     let unanswered = units.length;

@@ -2,11 +2,9 @@ import { invariant } from '../../../consensus/invariant.ts';
 import { EvenkeelError } from '../error.ts';
 import type { RouterDone, SentRequest } from '../peers/router.ts';
 import { renewed } from '../renewed.ts';
-import type { RequestHandle } from './api.ts';
+import { NO_WORDS, type RequestHandle } from './api.ts';
 
 type Fail = (error: EvenkeelError) => void;
-
-const NO_WORDS = new Uint32Array(0);
 
 /**
  * Everything that clients have asked this server, and that it has not answered yet. All of it ends

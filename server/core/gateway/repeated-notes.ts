@@ -2,13 +2,12 @@ import { RECORD_WORDS, ResultWord, TransferWord } from '../../../ledger/layout.t
 import { contentOf, isErased, NoteWord } from '../../../ledger/note.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
 import { copyWords } from '../../../ledger/words.ts';
-import { sameId } from '../books/row.ts';
 import type { EvenkeelError } from '../error.ts';
 import type { RequestHandle } from './api.ts';
 import type { ReadContext } from './context.ts';
 import { findNotes } from './note-lookup.ts';
 import type { RequestNotes } from './noted-records.ts';
-import { isLinked } from './routing.ts';
+import { twinInChain } from './routing.ts';
 
 /**
  * Apply can't read stored notes, so it answers `exists` whatever they say. This compares them, and
@@ -30,6 +29,7 @@ export function compareRepeatedNotes(
   for (let event = 0; event * stride < results.length; event += 1) {
     const exists = results[event * stride + ResultWord.status] === TransferStatus.exists;
     if (!exists || notes.wordsOf(event) === 0) continue;
+    // An earlier chain member with this id was undone with its chain, so no unit has its note.
     const twin = twinInChain(records, event);
     if (twin < 0) events.push(event);
     else compare(event, notes.noteOf(twin));
@@ -44,17 +44,6 @@ export function compareRepeatedNotes(
     for (const [i, { note }] of stored.entries()) compare(events[i]!, note);
     done(error);
   });
-}
-
-/**
- * Gives the earlier member of the event's chain that has its id, or -1. That was undone with the chain,
- * so no unit has its note.
- */
-function twinInChain(records: Uint32Array, event: number): number {
-  for (let i = event - 1; i >= 0 && isLinked(records, i); i -= 1) {
-    if (sameId(records, i * RECORD_WORDS, records, event * RECORD_WORDS)) return i;
-  }
-  return -1;
 }
 
 function isSame(stored: Uint32Array, given: Uint32Array): boolean {

@@ -3,6 +3,7 @@ import { isUnnamed } from '../../../ledger/doubt.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { isHighHalfMax, isZero } from '../../../ledger/u128.ts';
+import { sameId } from '../books/row.ts';
 import type { GatewayContext } from './context.ts';
 
 const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
@@ -161,4 +162,12 @@ export function chainEnd(records: Uint32Array, count: number, event: number): nu
 
 export function isLinked(records: Uint32Array, event: number): boolean {
   return (records[event * RECORD_WORDS + CODE_AND_FLAGS]! & LINKED) !== 0;
+}
+
+/** Returns the index of the nearest earlier event in this event's chain with the same id, or -1. */
+export function twinInChain(records: Uint32Array, event: number): number {
+  for (let i = event - 1; i >= 0 && isLinked(records, i); i -= 1) {
+    if (sameId(records, i * RECORD_WORDS, records, event * RECORD_WORDS)) return i;
+  }
+  return -1;
 }

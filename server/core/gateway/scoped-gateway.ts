@@ -19,13 +19,15 @@ import type {
   TransferQuery,
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
-import type {
-  BundleProgress,
-  GatewayDone,
-  LedgerGateway,
-  PageDone,
-  RequestHandle,
-  StatementsDone,
+import {
+  type BundleProgress,
+  type GatewayDone,
+  type LedgerGateway,
+  NO_TOKEN,
+  NO_WORDS,
+  type PageDone,
+  type RequestHandle,
+  type StatementsDone,
 } from './api.ts';
 import {
   eventsToLookUp,
@@ -46,8 +48,6 @@ import {
 import { ScopeSearch } from './scope-search.ts';
 
 const SIDES = [TransferWord.debitAccountId, TransferWord.creditAccountId] as const;
-const NO_WORDS = new Uint32Array(0);
-const NO_TOKEN = new Uint8Array(0);
 
 /**
  * The books as one caller may see and change them. The stored accounts decide, and never what a

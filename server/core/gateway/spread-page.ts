@@ -21,14 +21,12 @@ import { PAGE_HEADER_WORDS, type UnitPage, unpackPage } from '../reads/page.ts';
 import { TIMESTAMP_MAX } from '../reads/source.ts';
 import { type Cursor, decodeToken } from '../reads/token.ts';
 import { concat, putU64 } from '../words.ts';
-import type { PageDone, RequestHandle } from './api.ts';
+import { NO_TOKEN, NO_WORDS, type PageDone, type RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { isPast, mergeOptions, type PageRequest, tokenOf, unitFilter, unitLimit } from './pages.ts';
 import { addBalances } from './spread-parts.ts';
 
 const ROW_WORDS = TRANSFER_ROW_WORDS + BALANCES_WORDS;
-const NO_TOKEN = new Uint8Array(0);
-const NO_WORDS = new Uint32Array(0);
 const NO_PAGE: UnitPage = { more: false, position: 0n, rows: [] };
 
 /** What a unit has answered about its part of the account. */

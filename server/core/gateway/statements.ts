@@ -11,6 +11,7 @@ export function readStatements(
   done: StatementsDone,
 ): RequestHandle {
   const pages: StatementPage[] = [];
+  const exists = (page: StatementPage) => page.words.length > 0;
   let waiting = queries.length;
   const handles = queries.map((query, i) =>
     gateway.accountTransfers(query, (error, words, token) => {
@@ -21,11 +22,7 @@ export function readStatements(
       }
       pages[i] = { words, token };
       waiting -= 1;
-      if (waiting === 0)
-        done(
-          null,
-          pages.filter((page) => page.words.length > 0),
-        );
+      if (waiting === 0) done(null, pages.filter(exists));
     }),
   );
   function cancel(): void {

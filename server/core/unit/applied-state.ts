@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import { decodeMembership, encodeMembership } from '../../../consensus/membership.ts';
 import {
   type Entry,
@@ -162,6 +163,8 @@ export class AppliedState implements StateMachine {
   }
 
   apply(entry: Entry): void {
+    invariant(!this.isHalted, 'a halted replica applies an entry');
+    invariant(!this.isInstalling, 'an entry is applied while a snapshot is installed');
     try {
       this.#apply(entry);
       this.#options.comparison.applied(entry.index, this.#machine.fingerprint);
@@ -211,6 +214,7 @@ export class AppliedState implements StateMachine {
         this.#env.fatal(error);
         return;
       }
+      invariant(!this.#isWritingBack, 'a write batch is in flight while a snapshot is installed');
       this.#copied = null;
       this.#machine = this.#load(mark.index, ({ index, term }) => {
         if (index !== mark.index || term !== mark.term)
@@ -272,14 +276,18 @@ export class AppliedState implements StateMachine {
     const machine = this.#machine;
     const writeBatch = machine.takeWriteBatch((words) => this.books.roomForRows(words));
     if (writeBatch === null) return false;
+    invariant(writeBatch.throughIndex <= machine.index, 'a write batch has unapplied entries');
+    invariant(writeBatch.afterIndex <= writeBatch.throughIndex, 'a write batch goes backwards');
     this.#isWritingBack = true;
     this.#options.gate.admit(this.#unit, () => this.#commit(writeBatch, membership));
     return true;
   }
 
   #commit(writeBatch: WriteBatch, membership: Membership): void {
+    invariant(this.#isWritingBack, 'a write batch is committed that was not taken');
     const machine = this.#machine;
     this.books.commit({ ...writeBatch, membership: encodeMembership(membership) }, (error) => {
+      invariant(machine === this.#machine, 'the machine was replaced during a write-back');
       this.#isWritingBack = false;
       if (isCorruptBooks(error)) this.halt(error);
       else if (error !== null) {

@@ -1,3 +1,4 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import { isMember, kindOf, openFlagsOf } from '../../../ledger/crossing-kind.ts';
 import {
   CrossingKind,
@@ -89,6 +90,7 @@ export class Crossings {
 
   /** This server leads the unit now, and drives on whatever is open. */
   start(): void {
+    invariant(this.#channels.length === 0, 'channels of an earlier leadership are left');
     this.#driving = true;
     const open = this.#state.machine.openCrossings();
     for (let at = 0; at < open.length; at += OPEN_ROW_WORDS) {
@@ -231,6 +233,7 @@ export class Crossings {
   }
 
   #send(channel: Channel, queued: readonly number[]): void {
+    invariant(this.#driving, 'a replica that does not lead sends a Decide');
     const { farUnit } = channel;
     const { machine } = this.#state;
     // An entry of an earlier leader may have completed some meanwhile.
@@ -250,6 +253,7 @@ export class Crossings {
 
   /** The far unit's answers go into our own log. */
   #decided(farUnit: number, sequences: readonly number[], results: Uint32Array): void {
+    invariant(this.#driving, 'a Decide is answered after it was cancelled');
     const stride = results.length / sequences.length;
     for (let i = 0, at = 0; i < sequences.length; i += 1, at += stride) {
       const status = results[at + ResultWord.status]!;

@@ -14,12 +14,14 @@ function proposedRules(ruleVersion: number, current: number): number[] {
   const proposed: number[] = [];
   const machine: Partial<Machine> = {
     ...{ ruleVersion, initialised: true, lastTimestamp: 1n, nextDeadline: null, dirtyBytes: 0 },
+    index: 0,
     marked: { index: 0, a: 0, b: 0 },
     openCrossings: () => new Uint32Array(0),
     progress: { lastSequences: () => new Map() } as unknown as Machine['progress'],
   };
   const group = {
     unit: 1,
+    serving: true,
     raft: { membership: { voters: [1, 2], outgoing: [], learners: [] } },
     propose: (payload: Uint8Array) => {
       proposed.push(ruleVersionOf(payload));

@@ -1,6 +1,8 @@
+import { invariant } from '../../../consensus/invariant.ts';
 import {
   ENTRY_BYTES_FULL,
   ENTRY_HEADER_WORDS,
+  SUB_BATCH_HEADER_WORDS,
   SubBatchKind,
   SubBatchWord,
   WORD_BYTES,
@@ -65,6 +67,7 @@ export class Proposals {
   }
 
   add(words: Uint32Array, done: ProposalDone, request: UnansweredRequest | null = null): void {
+    invariant(words.length >= SUB_BATCH_HEADER_WORDS, 'a sub-batch has no header');
     const kind = words[SubBatchWord.kindAndFlags]! & 0xffff;
     const goesOn = kind === SubBatchKind.decide || kind === SubBatchKind.complete;
     (goesOn ? this.#continuing : this.#waiting).push({ words, done, request });
@@ -80,6 +83,7 @@ export class Proposals {
     if (refused.length === 0) return;
     this.#waiting = this.#waiting.filter(({ request }) => request === null);
     for (const { words } of refused) this.#waitingBytes -= words.byteLength;
+    this.#checkBytes();
     for (const { done } of refused) done(outcome, NO_RESULTS);
   }
 
@@ -92,6 +96,7 @@ export class Proposals {
     };
     this.#continuing = this.#continuing.filter(isWanted);
     this.#waiting = this.#waiting.filter(isWanted);
+    this.#checkBytes();
   }
 
   /**
@@ -113,7 +118,14 @@ export class Proposals {
       if (!isAll) break;
     }
     for (const { words } of taken) this.#waitingBytes -= words.byteLength;
+    invariant(taken.length > 0 || !this.waiting, 'sub-batches wait, but none is taken');
+    this.#checkBytes();
     return taken;
+  }
+
+  #checkBytes(): void {
+    const isRight = this.waiting ? this.#waitingBytes > 0 : this.#waitingBytes === 0;
+    invariant(isRight, 'the count of waiting bytes does not match the queues');
   }
 
   /**
@@ -125,6 +137,8 @@ export class Proposals {
   }
 
   proposed(index: number, term: number, proposals: readonly Proposal[], proposedMs = 0): void {
+    invariant(index > (this.#entries.at(-1)?.index ?? 0), 'entries are proposed out of order');
+    invariant(term >= (this.#entries.at(-1)?.term ?? 0), 'the term of proposed entries falls');
     this.#entries.push({ index, term, proposedMs, proposals });
   }
 
@@ -149,6 +163,7 @@ export class Proposals {
     // One copy serves the whole entry, because a copy for each proposal would cost more than its
     // content.
     const words = results.words.slice(0, endOf(results));
+    invariant(words.length === endOf(results), 'an entry has fewer results than events');
     entry.proposals.forEach((proposal, i) => {
       const { offset, count, stride } = results.subBatches[i]!;
       const own = words.subarray(offset, offset + count * stride);

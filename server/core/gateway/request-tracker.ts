@@ -1,0 +1,151 @@
+import { invariant } from '../../../consensus/invariant.ts';
+import type { EvenkeelError } from '../error.ts';
+import { GATEWAY_BYTES_MAX, GATEWAY_REQUESTS_MAX } from '../limits.ts';
+import type { Done, RequestHandle } from './api.ts';
+import { countEnded, hasResult } from './bundle.ts';
+import type { OpenRequests } from './open-requests.ts';
+
+type Outcome = keyof RequestTracker['ends'];
+
+/** The counter for each error code that does not count as `refused`. */
+const OUTCOMES: Readonly<Record<string, Outcome>> = {
+  disk_full: 'diskFull',
+  unavailable: 'sentAway',
+};
+
+/**
+ * Counts a gateway's unanswered requests and their bytes, for backpressure: at the limits, the
+ * server stops reading from its clients' streams until `onCapacity` calls back.
+ */
+export class RequestTracker {
+  /** Number of requests that have ended, by outcome. */
+  readonly ends = { answered: 0, refused: 0, diskFull: 0, sentAway: 0, cancelled: 0 };
+  /** Requests that wait until the server knows the cluster's units, in order of arrival. */
+  readonly held = new Set<{ run(): void }>();
+  readonly open: OpenRequests;
+  requests = 0;
+  bytes = 0;
+  readonly #waiters: (() => void)[] = [];
+
+  constructor(open: OpenRequests) {
+    this.open = open;
+  }
+
+  get hasCapacity(): boolean {
+    return this.bytes < GATEWAY_BYTES_MAX && this.requests < GATEWAY_REQUESTS_MAX;
+  }
+
+  /** Calls back once, the next time that a request ends and leaves the load below the limits. */
+  onCapacity(callback: () => void): void {
+    this.#waiters.push(callback);
+  }
+
+  /** Counts a new request as load. The caller runs it, or adds it to `held`. */
+  track<Answer>(arrival: Arrival<Answer>): TrackedRequest<Answer> {
+    this.requests += arrival.messages;
+    this.bytes += arrival.bytes;
+    return new TrackedRequest(arrival, this);
+  }
+
+  /** Subtracts what has ended from the load, and calls the waiters if there is capacity. */
+  release(requests: number, bytes: number): void {
+    this.requests -= requests;
+    this.bytes -= bytes;
+    invariant(this.requests >= 0 && this.bytes >= 0, 'more load is released than was tracked');
+    invariant(this.requests > 0 || this.bytes === 0, 'the gateway holds bytes of no request');
+    if (this.#waiters.length === 0 || !this.hasCapacity) return;
+    for (const callback of this.#waiters.splice(0)) callback();
+  }
+}
+
+/** A client's read or write as it arrives at the gateway. */
+export interface Arrival<Answer> {
+  /** Size that counts towards the gateway's load. */
+  readonly bytes: number;
+  /** Number of client messages in the request: 1, or one for each coalesced transfer. */
+  readonly messages: number;
+  /** The empty answer that accompanies an error. */
+  readonly none: Answer;
+  readonly done: Done<Answer>;
+  /** Starts the work, which ends by calling `finish`. Returns a handle if it can be cancelled. */
+  begin(finish: Done<Answer>, request: TrackedRequest<Answer>): RequestHandle | undefined;
+}
+
+/**
+ * The life cycle of one client request in the gateway. It counts as load from its arrival until it
+ * ends, and it ends exactly once: finished, cancelled, or failed because the server is cut off.
+ */
+export class TrackedRequest<Answer> implements RequestHandle {
+  /**
+   * - `waiting`: not begun, because the server does not know the cluster's units yet.
+   * - `running`: begun, and not answered.
+   * - `ended`: no longer counted as load. A late answer is ignored.
+   */
+  #state: 'waiting' | 'running' | 'ended' = 'waiting';
+  readonly #arrival: Arrival<Answer>;
+  readonly #tracker: RequestTracker;
+  #work: RequestHandle | undefined;
+  /** Number of the request's messages that still count as load. */
+  #openMessages: number;
+  /** Number of messages that `releaseEarly` has counted as answered. */
+  #answeredEarly = 0;
+
+  constructor(arrival: Arrival<Answer>, tracker: RequestTracker) {
+    this.#arrival = arrival;
+    this.#tracker = tracker;
+    this.#openMessages = arrival.messages;
+    tracker.open.add(this.#failCutOff);
+  }
+
+  /** Begins the request's work. */
+  run(): void {
+    invariant(this.#state === 'waiting', 'a request begins twice, or after it has ended');
+    this.#state = 'running';
+    this.#work = this.#arrival.begin(this.finish, this);
+  }
+
+  /** Releases the load of transfers that have ended before the rest of their coalesced request. */
+  releaseEarly(events: readonly number[], results: Uint32Array): void {
+    const { messages } = this.#arrival;
+    if (messages === 1) return;
+    invariant(events.length < this.#openMessages, 'the last transfer of a request ends early');
+    const answered = events.filter((event) => hasResult(results, messages, event)).length;
+    this.#answeredEarly += answered;
+    this.#openMessages -= events.length;
+    this.#tracker.ends.answered += answered;
+    this.#tracker.release(events.length, 0);
+  }
+
+  /** Ends the request and answers the client, unless the request has ended already. */
+  readonly finish: Done<Answer> = (error, answer) => {
+    if (this.#state === 'ended') return;
+    const { messages, done } = this.#arrival;
+    // Only transfers arrive in several messages, so the answer then holds their results.
+    const count =
+      messages > 1 ? countEnded(messages, error, answer as Uint32Array) - this.#answeredEarly : 1;
+    const outcome = error === null ? 'answered' : (OUTCOMES[error.code] ?? 'refused');
+    this.#end(outcome, Math.min(count, this.#openMessages));
+    done(error, answer);
+  };
+
+  readonly cancel = (): void => this.#abort('cancelled');
+
+  readonly #failCutOff = (error: EvenkeelError): void => {
+    this.#abort('sentAway');
+    this.#arrival.done(error, this.#arrival.none);
+  };
+
+  #abort(outcome: Outcome): void {
+    if (this.#state === 'ended') return;
+    this.#end(outcome, this.#openMessages);
+    this.#work?.cancel();
+  }
+
+  #end(outcome: Outcome, count: number): void {
+    if (this.#state === 'waiting') this.#tracker.held.delete(this);
+    this.#state = 'ended';
+    this.#tracker.ends[outcome] += count;
+    this.#tracker.open.delete(this.#failCutOff);
+    this.#tracker.release(this.#openMessages, this.#arrival.bytes);
+  }
+}

@@ -1,0 +1,82 @@
+import { invariant } from '../../../consensus/invariant.ts';
+import {
+  IN_FLIGHT_MS_MAX,
+  IN_FLIGHT_MS_MIN,
+  IN_FLIGHT_WAITED_SHARE,
+  PROMPT_ROUNDS_MAX,
+  ROUND_SENDS_PER_RESULT,
+  ROUND_SIZE_MIN,
+  TURN_PAUSE_MS_MAX,
+  TURNS_STALLED_MS,
+  UNDECIDED_MS_MAX,
+} from '../limits.ts';
+import type { Attempts } from './attempts.ts';
+
+/**
+ * The retry policy of one write request: how many items (single events or whole chains) each round
+ * sends, and whether the next round begins at once, after an exponential backoff, or never.
+ */
+export class RoundSchedule {
+  readonly #retries: Attempts;
+  /**
+   * Remaining budget of sends, in items. At 0, rounds shrink to ROUND_SIZE_MIN. Items that each
+   * depend on the one before need a round each, and resending all the rest would be quadratic.
+   */
+  #sendBudget: number;
+  /** Monotonic time of the request's start, or of the last round that made progress. */
+  #lastProgressMs: number;
+  /** Consecutive rounds without a result. Drives the backoff. */
+  #idleRounds = 0;
+  /** Whether the current round sends only the first unfinished item. */
+  #isSolo = false;
+
+  constructor(retries: Attempts, items: number, nowMs: number) {
+    this.#retries = retries;
+    this.#sendBudget = items * ROUND_SENDS_PER_RESULT;
+    this.#lastProgressMs = nowMs;
+  }
+
+  /**
+   * Returns how many of the `unfinished` items the next round takes, from the first on.
+   *
+   * A request can livelock itself: a later item is prepared in one unit and blocks an earlier item
+   * there, while it yields to that item in another unit. So after every fourth round without a
+   * result the first item is sent alone, and it stays alone while the units keep correcting it.
+   */
+  beginRound(unfinished: number): number {
+    invariant(unfinished > 0, 'a round begins with nothing to send');
+    const staysSolo = this.#isSolo && this.#retries.wasCorrected;
+    this.#isSolo = this.#idleRounds > 0 && (staysSolo || this.#idleRounds % 4 === 0);
+    const size = this.#isSolo
+      ? 1
+      : Math.min(unfinished, Math.max(ROUND_SIZE_MIN, this.#sendBudget));
+    this.#sendBudget = Math.max(0, this.#sendBudget - size);
+    return size;
+  }
+
+  /** Decides how to continue after a round that finished `finished` items and left others open. */
+  endRound(finished: number, nowMs: number): 'retryNow' | 'backOff' | 'timeOut' {
+    const { isConverging, wasCorrected, metUndecided } = this.#retries;
+    this.#sendBudget += finished * ROUND_SENDS_PER_RESULT;
+    this.#idleRounds = finished > 0 ? 0 : this.#idleRounds + 1;
+    const isProgress = finished > 0 || isConverging;
+    if (isProgress) this.#lastProgressMs = nowMs;
+    if (isProgress || (wasCorrected && this.#idleRounds <= PROMPT_ROUNDS_MAX)) return 'retryNow';
+    return metUndecided && nowMs - this.#lastProgressMs >= UNDECIDED_MS_MAX ? 'timeOut' : 'backOff';
+  }
+
+  /** Returns the pause before the next round: exponential backoff, with jitter from a random u32. */
+  backoffMs(nowMs: number, random: number): number {
+    invariant(this.#idleRounds > 0, 'a request backs off after a round with results');
+    const waitedMs = nowMs - this.#lastProgressMs;
+    const doubled = Math.min(IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN * 2 ** (this.#idleRounds - 1));
+    // A request that may hold an account's priority pauses briefly, because others wait for it. One
+    // that has yielded costs 3 log entries and an audit record per attempt, so it pauses longer.
+    const mayHavePriority = this.#retries.waitsInFirstUnit && waitedMs < TURNS_STALLED_MS;
+    const pauseMs = mayHavePriority
+      ? Math.min(doubled, TURN_PAUSE_MS_MAX)
+      : Math.max(doubled, waitedMs * IN_FLIGHT_WAITED_SHARE);
+    // Up to 50 % of jitter keeps two requests that yield to each other from colliding for ever.
+    return pauseMs * (1 + random / 2 ** 33);
+  }
+}

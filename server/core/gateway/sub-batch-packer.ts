@@ -1,0 +1,90 @@
+import { invariant } from '../../../consensus/invariant.ts';
+import { BLOCKING, PAST_LIMIT } from '../../../ledger/block.ts';
+import {
+  HintWord,
+  RECORD_WORDS,
+  SUB_BATCH_HEADER_WORDS,
+  SubBatchFlag,
+  SubBatchKind,
+  SubBatchWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { balances } from '../../../ledger/row-kind.ts';
+import { copy } from '../../../ledger/u128.ts';
+import { copyRecord } from '../../../ledger/words.ts';
+import type { Attempts } from './attempts.ts';
+import { RequestNotes } from './noted-records.ts';
+import type { RequestOrder } from './request-order.ts';
+import type { EventKind } from './routing.ts';
+import type { Slab } from './slab.ts';
+
+/**
+ * Packs events of one write request into a sub-batch, the message that a unit's leader appends to
+ * its log. Only the header and the records are always present:
+ *
+ *     header | records | ordering hints | guesses of balancing amounts | transfer notes
+ */
+export class SubBatchPacker {
+  /** The request's transfer notes, or null if it has none. */
+  readonly notes: RequestNotes | null;
+  /** The in-request dependencies of the current round, or null if the round needs none. */
+  order: RequestOrder | null = null;
+  readonly #slab: Slab;
+  readonly #isTransfers: boolean;
+  readonly #records: Uint32Array;
+
+  constructor(slab: Slab, kind: EventKind, records: Uint32Array, count: number) {
+    this.#slab = slab;
+    this.#isTransfers = kind === 'transfers';
+    this.#records = records;
+    this.notes = this.#isTransfers ? RequestNotes.of(records, count) : null;
+  }
+
+  /**
+   * Returns the sub-batch of the events at these indexes. `flags` are bits of SubBatchFlag.
+   * `provisional` is a provisional refusal that the units are to confirm, or 0. `retries` supplies
+   * the request's age and guesses, and is required for balancing transfers in cross-unit chains.
+   */
+  pack(events: readonly number[], flags = 0, provisional = 0, retries?: Attempts): Uint32Array {
+    const count = events.length;
+    invariant(count > 0, 'a sub-batch has no events');
+    const { order } = this;
+    const records = this.#records;
+    const ticket = retries?.ticket ?? 0;
+    const hasGuesses =
+      this.#isTransfers &&
+      (flags & SubBatchFlag.overUnits) !== 0 &&
+      events.some((event) => balances(records, event * RECORD_WORDS));
+    const hasHints =
+      this.#isTransfers &&
+      (hasGuesses || provisional !== 0 || ticket !== 0 || events.some((i) => order?.earlierOf(i)));
+
+    const hintsAt = SUB_BATCH_HEADER_WORDS + count * RECORD_WORDS;
+    const guessesAt = hintsAt + (hasHints ? HintWord.earlier + count : 0);
+    const notesAt = guessesAt + (hasGuesses ? count * 4 : 0);
+    const words = this.#slab.take(notesAt + (this.notes?.wordsOfAll(events) ?? 0));
+    let transferFlags = 0;
+    for (let i = 0; i < count; i += 1) {
+      const event = events[i]!;
+      copyRecord(records, event * RECORD_WORDS, words, SUB_BATCH_HEADER_WORDS + i * RECORD_WORDS);
+      transferFlags |= records[event * RECORD_WORDS + TransferWord.codeAndFlags]! >>> 16;
+      if (hasHints && order !== null)
+        words[hintsAt + HintWord.earlier + i] = order.earlierOf(event);
+      if (hasGuesses) copy(retries!.guesses(), event * 4, words, guessesAt + i * 4);
+    }
+    if (hasHints) words.set([ticket, provisional], hintsAt + HintWord.ticket);
+    this.notes?.copy(events, words, notesAt);
+
+    if (!this.#isTransfers) transferFlags = 0;
+    const kind = this.#isTransfers ? SubBatchKind.createTransfers : SubBatchKind.createAccounts;
+    const contentFlags =
+      (hasHints ? SubBatchFlag.hints : 0) |
+      (hasGuesses ? SubBatchFlag.amounts : 0) |
+      (words.length > notesAt || transferFlags & BLOCKING ? SubBatchFlag.notes : 0) |
+      (transferFlags & PAST_LIMIT ? SubBatchFlag.overdrawing : 0);
+    words[SubBatchWord.kindAndFlags] = ((flags | contentFlags) << 16) | kind;
+    words[SubBatchWord.count] = count;
+    words[SubBatchWord.bodyWords] = words.length - SUB_BATCH_HEADER_WORDS;
+    return words;
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The path of a write through the gateway, once admission control has let it in:
+ *
+ * 1. Track it as load, and hold it until the cluster's units are known (request-tracker.ts).
+ * 2. Salt its transfer notes (`beginWrite`).
+ * 3. Check that its ledgers exist (`beginWrite`).
+ * 4. Choose how it travels (`dispatch`): as an `EventRequest`, or as a `CoalescedRequest`.
+ * 5. Route its events, and send a sub-batch to each unit's leader (event-request.ts).
+ * 6. Collect the results, and repeat step 5 for the events that no unit could decide yet.
+ * 7. Read what the results are missing, release the load, and answer the client.
+ */
+
+import { invariant } from '../../../consensus/invariant.ts';
+import { type BundleProgress, NO_WORDS, type RequestHandle } from './api.ts';
+import { homeOfMixed } from './bundle.ts';
+import { BundleRequest } from './bundle-request.ts';
+import type { GatewayContext } from './context.ts';
+import { EventRequest } from './event-request.ts';
+import { type LedgerCheck, unknownLedger } from './ledger-check.ts';
+import { hasNotes, saltNotes } from './noted-records.ts';
+import type { TrackedRequest } from './request-tracker.ts';
+import type { EventKind } from './routing.ts';
+
+/** A client's request to create accounts or transfers. */
+export interface ClientWrite {
+  readonly kind: EventKind;
+  /** The packed accounts or transfers, followed by the transfers' notes. */
+  readonly records: Uint32Array;
+  readonly count: number;
+  /** Whether each result is to include the balances of the transfer's accounts. */
+  readonly balances: boolean;
+  /** Receives early results. Set only if the request coalesces independent callers' transfers. */
+  readonly progress?: BundleProgress | undefined;
+}
+
+/** The gateway's services that a write needs before it is sent to the units. */
+export interface WriteContext extends GatewayContext {
+  readonly ledgerCheck: LedgerCheck;
+  /** Returns unpredictable words, for the salts of transfer notes. */
+  readonly randomWords: (count: number) => Uint32Array;
+}
+
+/** Salts a write's transfer notes, checks that its ledgers exist, and then sends it to the units. */
+export function beginWrite(
+  context: WriteContext,
+  write: ClientWrite,
+  tracked: TrackedRequest<Uint32Array>,
+): RequestHandle {
+  const { kind, records, count } = write;
+  if (kind === 'transfers' && hasNotes(records, count))
+    saltNotes(records, count, context.randomWords);
+  return context.ledgerCheck.beginIfKnown(
+    (knows) => unknownLedger(kind, records, count, knows),
+    () => dispatch(context, write, tracked),
+    (error) => tracked.finish(error, NO_WORDS),
+  );
+}
+
+/**
+ * Starts a `CoalescedRequest` for coalesced transfers that credit several units, because these need
+ * their results one by one. Starts an `EventRequest` for every other write.
+ */
+function dispatch(
+  context: GatewayContext,
+  { kind, records, count, balances, progress }: ClientWrite,
+  tracked: TrackedRequest<Uint32Array>,
+): RequestHandle {
+  const unit = progress && homeOfMixed(context, records, count);
+  if (progress === undefined || unit === undefined) {
+    const request = new EventRequest(context, kind, records, count, balances, tracked.finish);
+    return request.start(progress !== undefined);
+  }
+  invariant(kind === 'transfers', 'accounts are coalesced');
+  invariant(!balances, 'a bundle with balances has several routes');
+  const report: BundleProgress = (ended, results) => {
+    tracked.releaseEarly(ended, results);
+    progress(ended, results);
+  };
+  return new BundleRequest(context, records, count, report, tracked.finish).start(unit);
+}
