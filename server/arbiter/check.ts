@@ -9,12 +9,14 @@ export const CHECK_MS = 30_000;
 export const RECHECK_MS = 5_000;
 
 /**
- * While both cities are up, the protocol only looks for the next record, which is absent. That works
- * just as well in a bucket that refuses writes or was emptied, so each server checks the rest here.
- * The result is only reported: a server that needs a record tries to create it in any case.
+ * Periodic health check of the arbiter (the bucket that decides which of two cities may go on
+ * alone). While both cities are up, the protocol only polls for the next record, which is absent.
+ * That also succeeds in a bucket that refuses writes or was emptied, so each server tests for these
+ * faults here. The result is only reported: a server that needs a record tries to create it
+ * regardless.
  */
 export class ArbiterCheck {
-  /** Says why the last check failed; null if it did not. */
+  /** The error message of the last check, or null if it passed or none has run. */
   problem: string | null = null;
   readonly #objects: Objects;
   readonly #clusterId: string;
@@ -30,9 +32,11 @@ export class ArbiterCheck {
     this.#log = log;
   }
 
-  /** Call this regularly. It checks the bucket if that is due, and never rejects. */
+  /**
+   * Checks the bucket if a check is due, and updates `problem`. Call it regularly. Never rejects.
+   */
   async look(view: Pick<ArbiterView, 'setting' | 'newest'> | null): Promise<void> {
-    // A promotion that is recorded needs nothing more of the bucket.
+    // Once a promotion is recorded, the bucket is not needed any more.
     const setting = view?.newest?.says === 'promoted' ? undefined : view?.setting;
     if (setting !== this.#setting) [this.#setting, this.problem, this.#dueMs] = [setting, null, 0];
     if (setting === undefined || performance.now() < this.#dueMs) return;
@@ -66,8 +70,9 @@ export class ArbiterCheck {
   }
 
   /**
-   * A store checks the right to write before it finds that a name is taken, but may check its quota
-   * only for a new object. One new name an hour finds both faults, and leaves few objects.
+   * Throws unless the bucket accepts a create and refuses to overwrite it. A store checks write
+   * permission before it finds that a name is taken, but may check its quota only for a new object.
+   * One new name an hour detects both faults, and leaves few objects.
    */
   async #assertWritable(url: string): Promise<void> {
     const hour = new Date().toISOString().slice(0, 'YYYY-MM-DDTHH'.length);

@@ -2,7 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { EvenkeelError } from '../core/error.ts';
 import type { Objects } from './objects.ts';
 
-/** The servers race for so many names, each with two requests at once. */
+/**
+ * Number of object names that the servers race to create in a probe, each server with RACERS
+ * concurrent requests.
+ */
 const RACES = 4;
 const RACERS = 2;
 export const PROBE_ID = /^[0-9a-f-]{36}$/;
@@ -10,14 +13,21 @@ export const PROBE_ID = /^[0-9a-f-]{36}$/;
 export const UNCONDITIONAL =
   'it lets two writers create one name, so both cities could go on; use a store that honours If-None-Match on PutObject';
 
+/** One server's result of testing a bucket's conditional writes. */
 export interface Probed {
-  /** For each name, this many of the server's creates have succeeded. */
+  /**
+   * For each object name in the race, the number of this server's creates that succeeded. An
+   * overwrite counts as one more.
+   */
   readonly wins: readonly number[];
-  /** This is empty if the server could use the bucket. */
+  /** The error message, or '' if the server could use the bucket. */
   readonly problem: string;
 }
 
-/** One server's part in a check. All servers run it at once, with the same `probeId`. */
+/**
+ * Tests that a bucket supports create-if-absent, by racing to create the same object names. All
+ * servers run this at once, with the same `probeId`.
+ */
 export async function probe(
   objects: Objects,
   url: string,
@@ -37,7 +47,7 @@ export async function probe(
     return wins + Number(isOverwritten || text !== 'first\n');
   };
   try {
-    // Without the right to list, a store answers this with a refusal.
+    // Without permission to list, a store refuses this read instead of reporting "not found".
     if ((await objects.read(url, nameOf('absent'))) !== null)
       throw new Error('it has an object that nobody has created');
     const wins = await Promise.all(Array.from({ length: RACES }, (_, i) => race(nameOf(i))));
@@ -48,8 +58,9 @@ export async function probe(
 }
 
 /**
- * Throws `arbiter_unfit` unless every server can use the bucket, and each name was created once. That
- * also shows that all servers reach the same bucket. Throws `server_silent` if one can't be asked.
+ * Has all servers probe a bucket that is to become the arbiter (tie-breaker). Throws
+ * `arbiter_unfit` unless each server can use it and each name was created exactly once, which also
+ * shows that all reach the same bucket. Throws `server_silent` if a server can't be reached.
  */
 export async function assertFit(
   url: string,

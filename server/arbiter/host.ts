@@ -9,15 +9,18 @@ import { bucketOf, type Objects } from './objects.ts';
 export interface HostOptions {
   readonly self: number;
   readonly objects: Objects;
-  /** Runs a call into the core, and asks for a turn. */
+  /** Runs a callback as an input to the server core, and schedules an event-loop iteration. */
   readonly input: (run: () => void) => void;
+  /** Stops this server for good, because another server was promoted to a successor cluster. */
   readonly supersede: (cause: string) => void;
   readonly log: LogLine;
 }
 
 /**
- * A far server finds its own promotion only if that was interrupted. It may run on: every commit still
- * needs it, and the promotion that is finished later begins from what it has then.
+ * Connects the core's arbiter protocol to the bucket. When a `promoted` record appears, all servers
+ * stop except the promoted one, which sees that record only if its promotion was interrupted. It
+ * may keep running: every commit still needs it, and the resumed promotion starts from the data
+ * that it has then.
  */
 export function arbiterHost({ self, objects, input, supersede, log }: HostOptions): ArbiterHost {
   return {
@@ -33,12 +36,18 @@ export function arbiterHost({ self, objects, input, supersede, log }: HostOption
   };
 }
 
-/** Only then does a server heed a request to stop for its promotion. */
+/**
+ * Whether this server should honour a request to stop for its disaster promotion: it has heard no
+ * peer for over HEARD_MS, or the arbiter already records a promotion.
+ */
 export function isPromotionDue({ arbiter }: Server): boolean {
   return arbiter !== null && (arbiter.aloneMs > HEARD_MS || arbiter.newest?.says === 'promoted');
 }
 
-/** Gives the arbiter's part of GetTopology, if there is an arbiter. */
+/**
+ * Returns the arbiter's status for the GetTopology response, or undefined if the cluster has no
+ * arbiter.
+ */
 export function arbiterStatusOf(
   { registry, arbiter }: Server,
   checkProblem: string | null,

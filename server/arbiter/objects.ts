@@ -1,12 +1,18 @@
 import type { Bucket } from '../core/arbiter/records.ts';
 
-/** A `Bucket` with promises. The URL must have passed `arbiterProblem`. */
+/**
+ * Promise-based access to the arbiter's object store: `read` returns null for a missing object, and
+ * `create` returns false if the name is taken. The URL must have passed `arbiterProblem`.
+ */
 export interface Objects {
   read(url: string, name: string): Promise<string | null>;
   create(url: string, name: string, text: string): Promise<boolean>;
 }
 
-/** `deliver` runs each callback. */
+/**
+ * Adapts the promise-based store to the callback-based `Bucket` of the server core. Each callback
+ * is run through `deliver`.
+ */
 export function bucketOf(objects: Objects, deliver = (run: () => void): void => run()): Bucket {
   const answer = <T>(asked: Promise<T>, done: (error: Error | null, result: T) => void, none: T) =>
     void asked.then(

@@ -4,16 +4,22 @@ import { shortLine } from '../system/text/plain-text.ts';
 import type { Objects } from './objects.ts';
 
 const READ_MS_MAX = 3_000;
-/** Some stores let creates of one name wait for a lock, which they try only every few seconds. */
+/**
+ * Timeout of a create. It is long because some stores make concurrent creates of one name wait for
+ * a lock, which they retry only every few seconds.
+ */
 const CREATE_MS_MAX = 15_000;
 const RECORD_BYTES_MAX = 4_096;
 const PROBLEM_CHARS_MAX = 500;
-/** Operators may have other buckets checked while one is the arbiter. */
+/**
+ * Maximum number of cached S3 clients, one per URL. Operators may have other buckets probed while
+ * one is the arbiter.
+ */
 const STORES_MAX = 4;
 
 /**
- * Reaches an arbiter with the endpoint and the credentials of this process's environment. The client
- * is large, so this file is imported only where there is an arbiter.
+ * Accesses the arbiter's bucket over S3, with the endpoint and credentials from this process's
+ * environment. The S3 client is large, so this file is imported only where there is an arbiter.
  */
 export class S3Objects implements Objects {
   readonly #stores = new Map<string, Promise<S3Store>>();
@@ -27,7 +33,9 @@ export class S3Objects implements Objects {
     return this.#ask(url, CREATE_MS_MAX, (store) => store.create(name, Buffer.from(text)));
   }
 
-  /** Ends the requests that are under way. The next request connects anew. */
+  /**
+   * Aborts the requests in flight to these URLs, by default to all. The next request reconnects.
+   */
   close(urls: Iterable<string> = this.#stores.keys()): void {
     for (const url of urls) {
       this.#stores
@@ -38,7 +46,10 @@ export class S3Objects implements Objects {
     }
   }
 
-  /** A connection that was idle may just have been closed, so a failed request is repeated once. */
+  /**
+   * Runs a request with a timeout of `msMax`. A failed request is retried once, because an idle
+   * connection may just have been closed.
+   */
   async #ask<T>(url: string, msMax: number, request: (store: S3Store) => Promise<T>): Promise<T> {
     const attempt = async (): Promise<T> => request(await this.#storeAt(url));
     const late = Promise.withResolvers<never>();

@@ -17,7 +17,7 @@ it('keeps a server from running only while the request is held', () => {
   expect(() => assertNoStopRequest(folder)).not.toThrow();
 });
 
-it('is not refused because the server is just looking for it', async () => {
+it('is not refused while the server is polling for it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-stop-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const lockModule = new URL('../system/files/data-folder.ts', import.meta.url).href;

@@ -2,10 +2,13 @@ import { Worker } from 'node:worker_threads';
 import { ARBITER_WORKER } from '../../package/files.ts';
 import type { Objects } from './objects.ts';
 
-/** The thread ends after this long without a request, as when the arbiter was dropped. */
+/**
+ * The worker thread ends after this time without a request, for example after the arbiter was
+ * removed.
+ */
 const IDLE_MS_MAX = 60_000;
 
-/** A request without a text is a read. */
+/** A bucket operation for the worker thread: a create if it has `text`, otherwise a read. */
 export interface Request {
   readonly id: number;
   readonly url: string;
@@ -13,13 +16,15 @@ export interface Request {
   readonly text?: string;
 }
 
+/** The worker thread's result or error message for the request with this `id`. */
 export type Answer =
   | { readonly id: number; readonly result: string | boolean | null }
   | { readonly id: number; readonly problem: string };
 
 /**
- * Talks to the arbiter from a thread that starts with the first request. Loading the S3 client would
- * hold up a server's own thread for long enough to cost it its leaderships.
+ * Accesses the arbiter's bucket from a worker thread, which starts with the first request. Loading
+ * the S3 client on the main thread would block it long enough for the server to lose its Raft
+ * leaderships.
  */
 export class ArbiterThread implements Objects {
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
@@ -34,7 +39,7 @@ export class ArbiterThread implements Objects {
     return this.#ask({ url, name, text }) as Promise<boolean>;
   }
 
-  /** Fails the requests that are under way. The next request starts another thread. */
+  /** Ends the thread, and rejects the requests in flight. The next request starts a new thread. */
   close(cause = new Error('the thread of the arbiter has ended')): void {
     clearTimeout(this.#running?.idle);
     void this.#running?.worker.terminate();

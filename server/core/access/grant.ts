@@ -1,32 +1,39 @@
 /**
- * This folder is the model of rights, as plain data and functions. A `Grant` gives a name a role.
- * For readers, writers and overdrawers it may be limited to a ledger and to ranges of account
- * codes, and for `lender` and `compliance` to a ledger. Grants only
- * allow and never deny: a name may do what any of its grants allows. Limits on rate and connections
- * go the other way, and the lowest counts. rights.ts adds up the grants of one name.
+ * This folder is the role-based access control (RBAC) model, as plain data and functions.
  *
- * The accounts that a name may read or write form a `Scope` (scope.ts). A scope goes by an
- * account's ledger and code because these never change. So any replica that has the account gives
- * the right answer, however far it lags, and a leader needs to be asked only about accounts that
- * are not known here. A scope is also a flat array of words, so that it can travel with a query and
- * units can leave rows out before they fill a page.
+ * A `Grant` gives a role to a name. For readers, writers and overdrawers it may be limited to a
+ * ledger and to ranges of account codes, and for `lender` and `compliance` to a ledger. Grants only
+ * allow and never deny: a name may do what any of its grants allows. Of several limits on rate or
+ * connections, however, the lowest applies. rights.ts combines the grants of one name.
  *
- * Nothing is stored or enforced here. The registry keeps the grants (registry/access-state.ts), and
- * they must have passed `grantsProblem` before they go into its log. server/api/access/ finds out
- * who a caller is and checks its role for each call. gateway/scoped-gateway.ts and
- * feed/scoped-events.ts apply its scopes. Until rights are put in force every caller has
- * `ALL_RIGHTS`. docs/operate/security.md is the operator's manual.
+ * The accounts that a name may read or write form a `Scope` (scope.ts). A scope is defined by
+ * ledger and account code, because these never change. So any replica that has the account answers
+ * correctly, however far it lags, and a leader is asked only about accounts that are unknown
+ * locally. A scope is also a flat array of u32 words, so that it can be sent with a query, and
+ * units can filter rows before they fill a page.
+ *
+ * Nothing is stored or enforced here. The cluster registry stores the grants
+ * (registry/access-state.ts), which must have passed `grantsProblem` before they enter its log.
+ * server/api/access/ authenticates a caller and checks its role for each call.
+ * gateway/scoped-gateway.ts and feed/scoped-events.ts apply its scopes. Until access control is
+ * enabled, every caller has `ALL_RIGHTS`. docs/operate/security.md is the operator's manual.
  */
 import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.ts';
 
-/** Releases up to 0.2.0 knew no other roles, and their entries must replay so. */
+/**
+ * The roles of releases up to 0.2.0. Never extend this list: replaying those releases' log entries
+ * must grant exactly these roles.
+ */
 export const FIRST_ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
-/** The same goes for these and release 0.3.0. */
+/**
+ * The roles of release 0.3.0. Never extend this list: replaying that release's log entries must
+ * grant exactly these roles.
+ */
 export const SECOND_ROLES = [...FIRST_ROLES, 'lender', 'compliance'] as const;
 export const ROLES = [...SECOND_ROLES, 'overdrawer'] as const;
 export type Role = (typeof ROLES)[number];
 
-/** Whoever speaks plaintext from a server's own machine has this name. */
+/** The name of any caller that connects without TLS from the server's own machine. */
 export const LOCAL = 'local';
 export const ALL_LEDGERS = 0;
 export const CODE_MAX = 0xffff;
@@ -35,27 +42,30 @@ const U32_MAX = 0xffff_ffff;
 export const ISSUER_LABEL = /^[a-z0-9-]{1,32}$/;
 const NAME = /^(?:cert|dn|uri|dns|(?:token|group)(?:\.[a-z0-9-]{1,32})?):(.+)$/su;
 
-/** The range includes both codes. */
+/** An inclusive range of account codes. */
 export interface CodeRange {
   readonly first: number;
   readonly last: number;
 }
 
-/** A name has at most one grant for each role and ledger, and may do what any of them allows. */
+/**
+ * Gives a role to a caller or group name, optionally limited to a ledger and account codes. A name
+ * has at most one grant per role and ledger, and may do what any of its grants allows.
+ */
 export interface Grant {
   readonly name: string;
   readonly role: Role;
   /** The number of a ledger, or ALL_LEDGERS. */
   readonly ledger: number;
-  /** An empty list stands for all codes of accounts. */
+  /** The account codes that the grant covers. Empty means all. */
   readonly codes: readonly CodeRange[];
-  /** Each server begins this many of the name's transfers in a second; 0 is no limit. */
+  /** Rate limit on the name's transfers, applied by each server separately. 0 means no limit. */
   readonly transfersPerSecond: number;
-  /** Each server takes this many of the name's connections; 0 is no limit. */
+  /** Maximum number of the name's connections to each server. 0 means no limit. */
   readonly connections: number;
 }
 
-/** Grants that differ only in their ledger are asked for together. No ledger stands for all. */
+/** A request for grants that differ only in their ledger. Empty `ledgers` means all ledgers. */
 export interface Grants extends Omit<Grant, 'ledger'> {
   readonly ledgers: readonly number[];
 }
@@ -64,7 +74,10 @@ export function unlimitedGrant(name: string, role: Role): Grant {
   return { name, role, ledger: ALL_LEDGERS, codes: [], transfersPerSecond: 0, connections: 0 };
 }
 
-/** Says why nobody can have this name, or null. Names are compared exactly. */
+/**
+ * Returns why `name` is not a valid caller or group name, or null if it is. Names are compared
+ * exactly.
+ */
 export function nameProblem(name: string): string | null {
   if (name === LOCAL) return null;
   const own = NAME.exec(name)?.[1];
@@ -75,26 +88,38 @@ export function nameProblem(name: string): string | null {
   if (name.startsWith('dns:') && own !== own.toLowerCase()) {
     return `${JSON.stringify(name)} is not a valid name: write a DNS name in lower case`;
   }
-  // Whoever approves a grant must be able to see whom it is for.
+  // The approver of a grant must be able to see whom it is for.
   return own === own.trim() && !/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u.test(own)
     ? null
     : `${JSON.stringify(name)} has invisible characters, or spaces at an end: leave them out`;
 }
 
-/** No caller has such a name. Its grants count for everybody whose token lists the group. */
+/**
+ * Whether the name is a group's. A group's grants apply to every caller whose token lists the
+ * group.
+ */
 export function isGroup(name: string): boolean {
   return name.startsWith('group');
 }
 
-/** Four eyes and the rule of the last administrator count persons, and nobody here knows a group's. */
+/**
+ * The error text for making a group administrator. Four-eyes approval and the protection of the
+ * last administrator count persons, and the cluster doesn't know a group's members.
+ */
 export const NO_GROUP_ADMINISTERS = "a group can't be administrator: name each person";
 
-/** False for the names by which a CA for workloads or for staff calls its holders. */
+/**
+ * Whether the name is `local`, `cert:…` or `token:…`. False for the other forms, such as `dn:`,
+ * `uri:` and `dns:`, which certificates from a CA for workloads or staff have.
+ */
 export function isOfFirstForms(name: string): boolean {
   return name === LOCAL || /^(?:cert|token):/.test(name);
 }
 
-/** Says what is wrong with whom a grant is for, or null. The text begins with the field. */
+/**
+ * Validates a grant's name, role and ledgers. Returns an error text that begins with the field's
+ * name, or null.
+ */
 export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>): string | null {
   const { name, role, ledgers } = holder;
   const problem = nameProblem(name);
@@ -112,7 +137,10 @@ export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>)
     : null;
 }
 
-/** Says why these grants can't be made in any cluster, or null. The text begins with the field. */
+/**
+ * Validates a grant request without regard to any cluster's state. Returns an error text that
+ * begins with the field's name, or null.
+ */
 export function grantsProblem(grants: Grants): string | null {
   const { role, transfersPerSecond, connections } = grants;
   if (!isWithin(connections, 0, U32_MAX)) return `connections: must be 0 to ${U32_MAX}`;
@@ -140,12 +168,12 @@ function codesProblem({ role, codes }: Grants): string | null {
   return null;
 }
 
-/** Tells whether a grant of the role can be limited to a ledger. */
+/** Whether a grant of the role can be limited to a ledger. */
 export function hasScope(role: Role): boolean {
   return hasCodes(role) || role === 'lender' || role === 'compliance';
 }
 
-/** Tells whether a grant of the role can be limited to codes of accounts. */
+/** Whether a grant of the role can be limited to account codes. */
 export function hasCodes(role: Role): boolean {
   return role === 'reader' || role === 'writer' || role === 'overdrawer';
 }

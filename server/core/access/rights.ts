@@ -1,21 +1,24 @@
 import { ALL_LEDGERS, type Grant, ROLES, type Role, unlimitedGrant } from './grant.ts';
 import { Scope } from './scope.ts';
 
-/** What all grants of one name add up to. */
+/** A caller's effective permissions: the combination of all its grants. */
 export interface Rights {
   readonly grants: readonly Grant[];
   readonly roles: ReadonlySet<Role>;
   readonly reads: Scope;
   readonly writes: Scope;
-  /** The ledgers of the role `lender`. */
+  /** The ledgers in which the caller has the role `lender`. */
   readonly lends: Scope;
-  /** The ledgers of the role `compliance`. */
+  /** The ledgers in which the caller has the role `compliance`. */
   readonly complies: Scope;
-  /** A writer may debit these accounts past their limit. */
+  /** The accounts that the caller, if it is also a writer, may debit past their limit. */
   readonly overdraws: Scope;
-  /** Only a lender books on the bank's accounts in these ledgers. */
+  /**
+   * The ledgers that are reserved for the bank: in them, only a `lender` may book on the bank's
+   * accounts.
+   */
   readonly reserved: ReadonlySet<number>;
-  /** The lowest limit of all grants counts; 0 is no limit. */
+  /** The lowest rate limit among the grants. 0 means no limit. */
   readonly transfersPerSecond: number;
   readonly connections: number;
 }
@@ -38,11 +41,11 @@ export function rightsOf(
   };
 }
 
-/** Every caller has these until rights are in force. */
+/** All roles without limits. Every caller has these rights until access control is enabled. */
 export const ALL_RIGHTS = rightsOf(ROLES.map((role) => unlimitedGrant('', role)));
 export const NO_RIGHTS = rightsOf([]);
 
-/** True if the role is granted for all codes of the ledger. */
+/** Whether the role is granted for all account codes of the ledger. */
 export function holdsWhole({ grants }: Rights, role: Role, ledger: number): boolean {
   return grants.some(
     (grant) =>
@@ -52,12 +55,18 @@ export function holdsWhole({ grants }: Rights, role: Role, ledger: number): bool
   );
 }
 
-/** True if the ledger is reserved for the bank, and these rights are not those of a lender there. */
+/**
+ * Whether the caller is barred from the bank's accounts in the ledger: the ledger is reserved for
+ * the bank, and the caller is not a `lender` there.
+ */
 export function isBarred({ reserved, lends }: Rights, ledger: number): boolean {
   return reserved.has(ledger) && !lends.touches(ledger);
 }
 
-/** False if no ledger can be barred, so that no transfer has to be looked at. */
+/**
+ * Whether `isBarred` can be true for any ledger. If not, the caller's transfers need no check
+ * against reserved ledgers.
+ */
 export function mayBeBarred({ reserved, lends }: Rights): boolean {
   return reserved.size > 0 && !lends.isAll;
 }

@@ -1,20 +1,24 @@
 import { AccountWord } from '../../../ledger/layout.ts';
 import { ALL_LEDGERS, CODE_MAX, type Grant } from './grant.ts';
 
-/** A scope travels as ledger, first code and last code of each of its ranges. */
+/** The u32 words per range in a serialized scope: ledger, first account code, last account code. */
 export const SCOPE_RANGE_WORDS = 3;
 
 const ALL_CODES = [{ first: 0, last: CODE_MAX }];
 
-/** The accounts that somebody may read or write, told by their ledgers and codes. */
+/**
+ * The set of accounts that a caller may read or write, defined by ledgers and ranges of account
+ * codes.
+ */
 export class Scope {
   readonly words: Uint32Array;
-  /** Each ledger has the first and last codes of its ranges, in pairs. */
+  /** The code ranges of each ledger, as a flat list of (first, last) pairs. */
   readonly #byLedger = new Map<number, number[]>();
   readonly #everywhere: readonly number[];
 
   static of(grants: readonly Pick<Grant, 'ledger' | 'codes'>[]): Scope {
-    // A name and its groups may each have a grant for all ledgers, and `isAll` looks at the first.
+    // A name and its groups may each have a grant for all ledgers, and `isAll` checks only the
+    // first.
     const widestFirst = grants.toSorted((a, b) => a.codes.length - b.codes.length);
     const words = widestFirst.flatMap(({ ledger, codes }) =>
       (codes.length === 0 ? ALL_CODES : codes).flatMap(({ first, last }) => [ledger, first, last]),
@@ -32,7 +36,7 @@ export class Scope {
     this.#everywhere = this.#byLedger.get(ALL_LEDGERS) ?? [];
   }
 
-  /** True if no account lies outside, so that none has to be looked at. */
+  /** Whether the scope contains every account, so that no account needs to be checked. */
   get isAll(): boolean {
     return this.#everywhere[0] === 0 && this.#everywhere[1] === CODE_MAX;
   }
@@ -42,22 +46,23 @@ export class Scope {
     return (own !== undefined && inRanges(own, code)) || inRanges(this.#everywhere, code);
   }
 
-  /** Tells whether the account with the record at `at` lies inside. */
+  /** Whether the scope contains the account whose packed record begins at `at`. */
   hasAccount(records: Uint32Array, at: number): boolean {
     const code = records[at + AccountWord.codeAndFlags]! & CODE_MAX;
     return this.has(records[at + AccountWord.ledger]!, code);
   }
 
-  /** True if some accounts of the ledger may lie inside. */
+  /** Whether the scope may contain any account of the ledger. */
   touches(ledger: number): boolean {
     return this.#everywhere.length > 0 || this.#byLedger.has(ledger);
   }
 }
 
 /**
- * Tells whether the account with the id at `at` lies inside, or null if this server's replica has
- * no such account. An account's ledger and code never change, so a replica that lags can't be wrong.
- * The result is undefined if this server has no copy of the account's unit.
+ * Checks against the local replica whether the account with the id at `at` is in the scope. Returns
+ * null if the replica has no such account, and undefined if this server has no replica of the
+ * account's unit. An account's ledger and code never change, so a lagging replica's true or false
+ * is correct.
  */
 export type IsInside = (scope: Scope, ids: Uint32Array, at: number) => boolean | null | undefined;
 

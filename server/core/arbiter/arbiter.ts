@@ -1,23 +1,28 @@
 /**
- * With two cities, a third place has to settle only who may go on alone. The arbiter is a bucket of
- * numbered records for that (records.ts): whoever has read record n may create n + 1. The invariant
- * is that while the newest record says `both`, the far server has every commit.
+ * With only two cities, a tie-breaker in a third place must decide which one may go on alone. This
+ * arbiter is a bucket of numbered records (records.ts), used as a compare-and-swap: a server that
+ * has read record n may create n + 1. Invariant: while the newest record says `both`, the far
+ * server (the only one in the second city) has every commit.
  *
- * When the far server is silent or holds up commits, a leader in the first city creates `alone`. The
- * registry's group then waives the rule of two cities under that record's number, and the units follow
- * the registry's membership (replication/commit-rule.ts). A group takes a waiver only if its number is
- * above that of its last one. When the far server is well again, each group takes up the rule and
- * keeps the number. Once all have committed that, no waiver up to that number can be used any more,
- * and the registry's leader creates `both`. A later waiver needs a later record.
+ * 1. When the far server is silent or delays commits, a leader in the first city creates `alone`.
+ * 2. The registry's Raft group then waives the rule that commits need two cities. Its membership
+ *    records this *waiver* under the record's number, and the units follow that membership
+ *    (replication/commit-rule.ts). The number is a fencing token: a group accepts a waiver only if
+ *    its number is above that of the group's last waiver.
+ * 3. When the far server is healthy again, each group restores the rule and keeps the number.
+ * 4. Once all groups have committed that, no waiver up to that number can be used, and the
+ *    registry's leader creates `both`. A later waiver needs a later record.
  *
- * The far server's promotion competes for the same number as `alone` (claim.ts), so one of them wins.
+ * The far server's promotion competes for the same record number as `alone` (claim.ts), so only one
+ * of them wins.
  *
- * Each setting of the arbiter is a generation, and a waiver of a later generation is above all of an
- * earlier one. Before the arbiter is dropped or changed, all groups commit such a waiver number, so
- * that no old record can be used afterwards. Until then the registry names the old arbiter, and that
- * is the one which a survivor asks. Leaving therefore does not need the bucket.
+ * Each setting of the arbiter is a *generation*, and a later generation's waivers are above all
+ * those of an earlier one. Before the arbiter is removed or changed, all groups commit a waiver
+ * number of the next generation, so that no old record can be used afterwards. Until then the
+ * registry names the old arbiter, which is the one that a surviving server consults. Leaving an
+ * arbiter therefore does not need its bucket.
  *
- * formal/arbiter.pml models all of this but the timers.
+ * formal/arbiter.pml models all of this except the timers.
  */
 import { membersOf } from '../../../consensus/membership.ts';
 import type { Membership, ServerId } from '../../../consensus/types.ts';
@@ -62,7 +67,7 @@ export interface ArbiterOptions {
   readonly setting: ArbiterSetting;
   readonly host: ArbiterHost;
   readonly registry: Pick<RegistryUnit, 'group' | 'revise'>;
-  /** The registry's group is among these. The list changes in place. */
+  /** This server's Raft groups, including the registry's. The list is mutated in place. */
   readonly groups: readonly Group[];
   readonly router: Router;
   readonly siteOf: SiteOf;
@@ -72,42 +77,60 @@ export interface ArbiterOptions {
   readonly log: LogLine;
 }
 
-/** What this server last learned from the bucket. */
+/** What this server last learned from the arbiter's bucket. */
 export interface ArbiterView {
   readonly setting: ArbiterSetting;
-  /** This is null if there is no record yet, or none was read. */
+  /** The newest record read from the bucket, or null if there is none or nothing was read yet. */
   readonly newest: ArbiterRecord | null;
-  /** Says why the last request to the bucket failed; null if it did not. */
+  /** The error message of the last request to the bucket, or null if it succeeded. */
   readonly problem: string | null;
-  /** This server has heard no other one for so long. */
+  /** Time since this server last heard from any other server. */
   readonly aloneMs: number;
 }
 
-/** One server's part in one generation of the arbiter. */
+/**
+ * One server's side of the arbiter protocol, which decides by numbered records in a bucket whether
+ * the first of two cities may commit without the other. An instance serves one setting (generation)
+ * of the arbiter.
+ */
 export class Arbiter implements ArbiterView {
   readonly setting: ArbiterSetting;
   readonly generation: number;
   newest: ArbiterRecord | null = null;
   problem: string | null = null;
   aloneMs = 0;
-  /** The registry's leader is to give its group this rule; null if the group stays as it is. */
+  /**
+   * The commit rule that the registry's leader should put into its Raft membership, or null for no
+   * change.
+   */
   rule: CommitRule | null = null;
   readonly #options: ArbiterOptions;
   readonly #times: typeof TIMES;
   readonly #records: Records;
   readonly #questions: MembersQuestions;
-  /** The leaders of units have said that these were committed. The map is only looked up by unit. */
+  /**
+   * The committed Raft membership that each unit's leader last reported, by unit. Never iterated.
+   */
   readonly #reported = new Map<number, Membership>();
-  /** The far server has lacked this entry of a unit since `ms`. The map is only looked up by unit. */
+  /**
+   * By unit, the log index that the server in the other city is waiting to receive, and since when.
+   * Detects that it delays commits. Never iterated.
+   */
   readonly #awaited = new Map<number, { readonly index: number; readonly ms: number }>();
   #isRead = false;
-  /** A store may keep the loser of a race waiting for seconds, so reads go on beside a create. */
+  /**
+   * Whether a read, or a create, is in flight. They are tracked separately because a store may keep
+   * the loser of a create race waiting for seconds, and reads must continue meanwhile.
+   */
   readonly #isOpen = { read: false, create: false };
   #isEnded = false;
   #nowMs = 0;
   #dueMs = 0;
   #askedMs = Number.NEGATIVE_INFINITY;
-  /** The far server has been well since then, and no `alone` has come. */
+  /**
+   * Time since which the server in the other city has been healthy and no new `alone` record has
+   * appeared.
+   */
   #wellSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ArbiterOptions) {
@@ -119,7 +142,10 @@ export class Arbiter implements ArbiterView {
     this.#questions = new MembersQuestions(options.router);
   }
 
-  /** Call this every step, with a topology whose arbiter is of this generation. */
+  /**
+   * Advances the protocol. Call it in every event-loop iteration, with a topology whose arbiter is
+   * of this generation.
+   */
   step(nowMs: number, topology: Topology): void {
     this.#nowMs = nowMs;
     if (nowMs < this.#dueMs || this.#isEnded) return;
@@ -140,18 +166,25 @@ export class Arbiter implements ArbiterView {
     this.#read();
   }
 
-  /** Answers that are still to come are ignored. */
+  /** Stops the protocol. Responses that are still outstanding are ignored. */
   end(): void {
     this.#isEnded = true;
     this.rule = null;
     this.#questions.cancelAll();
   }
 
-  /** The waiver that the newest record allows, or that it ends. */
+  /**
+   * The newest record's waiver number: the fencing token under which Raft groups suspend, or
+   * restore, the rule that commits need two cities.
+   */
   get #waiver(): number {
     return waiverOf(this.generation, this.newest?.number ?? 0);
   }
 
+  /**
+   * The first waiver number of the next generation. Committing it fences off all records of this
+   * arbiter.
+   */
   get #floor(): number {
     return waiverOf(this.generation + 1, 0);
   }
@@ -160,7 +193,7 @@ export class Arbiter implements ArbiterView {
     const { registry, isHeard } = this.#options;
     const { waiver = 0, isWaived } = registry.group.raft.membership;
     const isAlone = this.newest?.says === 'alone';
-    // Without a record the groups have never gone on alone, unless the bucket can't be read.
+    // Without a record the groups have never gone on alone. An unreadable bucket proves nothing.
     const isFirst = this.#isRead && this.newest === null;
     const isSteady = isFirst || this.#nowMs - this.#wellSinceMs >= this.#times.steadyMs;
     if (isAlone && !isSteady && this.#waiver > waiver)
@@ -170,7 +203,10 @@ export class Arbiter implements ArbiterView {
     return { inTwoCities: true, waiver: Math.max(waiver, this.#waiver) };
   }
 
-  /** True if a group that this server leads needs a new waiver, and could commit with one. */
+  /**
+   * Whether a new `alone` record is needed: a Raft group that this server leads is blocked by the
+   * `far` server, could commit within its own city, and has no usable waiver of the two-city rule.
+   */
   #isHeldUp(far: ServerId): boolean {
     const { self, setting, groups, registry, siteOf, silentMs, isHeard } = this.#options;
     const isNear = (id: ServerId) => siteOf(id)?.city === setting.city && isHeard(id);
@@ -186,7 +222,7 @@ export class Arbiter implements ArbiterView {
       return waits && canCommit(membership.voters, isNear, siteOf, 'zone');
     });
     const { waiver: shared = 0, isWaived } = registry.group.membership;
-    // Units get a waiver only through the registry's group, which may have passed the newest one over.
+    // Units get a waiver only through the registry's group, which may have skipped the newest one.
     const isOnOffer = this.newest?.says === 'alone' && (isWaived || shared < this.#waiver);
     return held.some(({ raft }) => {
       const { waiver = 0 } = raft.membership;
@@ -198,7 +234,7 @@ export class Arbiter implements ArbiterView {
     const { peers, lastIndex } = raft.status();
     const reached = Math.max(raft.commit, peers.find(({ id }) => id === far)?.match ?? 0);
     const awaited = this.#awaited.get(unit);
-    // If the far server is silent, the registry's leader comes first, and has no race to win.
+    // If the far server is silent, the registry's leader acts first, so that leaders don't race.
     const waitMs = this.#times.aloneMs * (unit === REGISTRY_UNIT ? 1 : 1.5);
     if (awaited !== undefined && reached < awaited.index) return this.#nowMs - awaited.ms >= waitMs;
     this.#awaited.set(unit, { index: lastIndex, ms: this.#nowMs });
@@ -218,7 +254,11 @@ export class Arbiter implements ArbiterView {
     );
   }
 
-  /** The last record is not to say `both` for ever. Nothing rests on that, so the bucket may be away. */
+  /**
+   * Completes the removal or change of the arbiter, once all Raft groups have fenced off its
+   * records. It first appends `alone`, so that the last record doesn't say `both` for ever. Safety
+   * doesn't depend on that, so it is skipped if the bucket is failing.
+   */
   #leave(topology: Topology, far: ServerId): void {
     if (!this.#haveAllCommitted(topology, ({ waiver }) => waiver === this.#floor)) return;
     const isClosed = this.#isRead && this.newest?.says !== 'both';
@@ -249,12 +289,16 @@ export class Arbiter implements ArbiterView {
     else this.#records.findFromWaiver(raft.membership.waiver ?? 0, this.#ask('read'));
   }
 
-  /** After a failure the next create waits for a read that succeeds, which tells how it ended. */
+  /**
+   * Tries to create the next record in the bucket. After a failure it does nothing until a read has
+   * succeeded, which shows whether the failed create took effect.
+   */
   #append(statement: Statement): void {
     if (this.#isOpen.create || !this.#isRead || this.problem !== null) return;
     this.#records.append(this.newest, statement, this.#ask('create'));
   }
 
+  /** Marks a bucket request as in flight, and returns the callback that handles its result. */
   #ask(kind: 'read' | 'create'): Found {
     const known = this.newest?.number;
     this.#isOpen[kind] = true;

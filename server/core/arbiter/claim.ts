@@ -2,28 +2,39 @@ import type { Membership, ServerId } from '../../../consensus/types.ts';
 import type { Topology } from '../topology.ts';
 import { type ArbiterRecord, type Bucket, type Found, Records } from './records.ts';
 
-/** What the arbiter says about the promotion of one server. */
+/** What the arbiter's newest record means for the disaster promotion of one server. */
 export interface Verdict {
-  /** This server has every commit, and while it is stopped the first city can make no other. */
+  /**
+   * Whether this server has every commit. If so, the first city can commit nothing more while this
+   * server is stopped.
+   */
   readonly isLossless: boolean;
-  /** The newest record promotes this server. */
+  /** Whether the newest record already promotes this server. */
   readonly isClaimed: boolean;
   readonly newest: ArbiterRecord | null;
 }
 
 export type Judged = (error: Error | null, verdict: Verdict | null) => void;
 
-/** A `Survivor` whose topology has an arbiter. */
+/**
+ * The server that is to be promoted after the loss of a city. Its topology must have an arbiter.
+ */
 interface Claimant {
   readonly self: ServerId;
   readonly topology: Topology;
   readonly registryMemberships: readonly Membership[];
 }
 
-/** A claim that accepts loss is tried this often while other records keep coming first. */
+/**
+ * Maximum number of attempts to create the `promoted` record while other writers keep winning the
+ * race.
+ */
 const CLAIMS_MAX = 8;
 
-/** Reads the arbiter, and changes nothing. */
+/**
+ * Reads the arbiter's newest record, and reports whether promoting the claimant would lose commits.
+ * Writes nothing.
+ */
 export function readVerdict(
   bucket: Bucket,
   cluster: string,
@@ -37,8 +48,9 @@ export function readVerdict(
 }
 
 /**
- * Creates `promoted`, unless acknowledged writes may be lost and that is not accepted. The server must
- * be stopped. After an error the record may exist or not, and a repeated call finds out.
+ * Creates the arbiter's `promoted` record for the claimant, unless acknowledged writes may be lost
+ * and `acceptsLoss` is false. The server must be stopped. After an error the record may or may not
+ * exist; a repeated call finds out.
  */
 export function claimPromotion(
   bucket: Bucket,

@@ -2,13 +2,14 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { type ArbiterSetting, generationOf, waiverOf } from '../topology.ts';
 
 /**
- * Objects that are created once and never change. Each `done` is called later, exactly once, and with
- * an error if the store does not answer in time. A create that has failed may still take effect.
+ * An object store whose objects are created once and never change. Each `done` is called
+ * asynchronously, exactly once, and with an error if the store does not respond in time. A failed
+ * create may still take effect.
  */
 export interface Bucket {
-  /** The text is null if there is no such object. */
+  /** Reads an object. `text` is null if there is no such object. */
   read(url: string, name: string, done: (error: Error | null, text: string | null) => void): void;
-  /** Of all creates of one name at most one succeeds. */
+  /** Creates an object if it is absent. Of all creates of one name, at most one succeeds. */
   create(
     url: string,
     name: string,
@@ -18,33 +19,47 @@ export interface Bucket {
 }
 
 export interface ArbiterHost extends Bucket {
-  /** The far server is being promoted, so any other server must end. */
+  /**
+   * Called when the arbiter records a disaster promotion. Every server except the promoted one must
+   * then stop.
+   */
   promoted(record: ArbiterRecord): void;
 }
 
+/** The content of an arbiter record: which of the two cities may commit. */
 export interface Statement {
   /**
-   * `both`: the far server has every commit. `alone`: the first city may commit without it.
-   * `promoted`: the far server goes on as another cluster, and no record follows.
+   * `both`: the far server (in the second city) has every commit. `alone`: the first city may
+   * commit without it. `promoted`: the far server continues as a new cluster, and no record
+   * follows.
    */
   readonly says: 'both' | 'alone' | 'promoted';
-  /** This is 0 while the far city has no server. */
+  /** The only server of the second city, or 0 while that city has none. */
   readonly far: ServerId;
-  /** A promotion is `after` both if the record before it said so of the same server. */
+  /**
+   * Only for `promoted`: `both` if the previous record said `both` of the same server, so that
+   * nothing is lost, and otherwise `alone`.
+   */
   readonly after?: 'both' | 'alone';
 }
 
 export interface ArbiterRecord extends Statement {
   readonly cluster: string;
   readonly generation: number;
-  /** Records are numbered from 1, without gaps. */
+  /** The record's sequence number, from 1 and without gaps. */
   readonly number: number;
 }
 
-/** The newest record is null if there is none yet, and after an error. */
+/**
+ * Receives a record from the arbiter's bucket. `newest` is null if there is none, and after an
+ * error.
+ */
 export type Found = (error: Error | null, newest: ArbiterRecord | null) => void;
 
-/** The records of one cluster under one setting of the arbiter. */
+/**
+ * The append-only sequence of numbered records in the arbiter's bucket, for one cluster and one
+ * setting (generation) of the arbiter.
+ */
 export class Records {
   readonly #bucket: Bucket;
   readonly #cluster: string;
@@ -59,8 +74,9 @@ export class Records {
   }
 
   /**
-   * Finds the newest record, beginning at the one that a membership's waiver names. Such a record
-   * says `alone`, so it need not be read, and those before it may have been deleted.
+   * Finds the newest record, starting at the record whose number a Raft membership stores in
+   * `waiver`. That record is known to say `alone`, so it need not be read, and earlier ones may
+   * have been deleted.
    */
   findFromWaiver(waiver: number, done: Found): void {
     const number = waiver - waiverOf(this.#generation, 0);
@@ -69,7 +85,7 @@ export class Records {
   }
 
   /**
-   * Finds the newest record by doubling steps and then by halving. That takes one read if `known` is
+   * Finds the newest record by exponential and then binary search. That takes 1 read if `known` is
    * the newest, and never more than 58.
    */
   findAfter(known: ArbiterRecord | null, done: Found): void {
@@ -91,7 +107,7 @@ export class Records {
 
   /**
    * Creates the record that follows `last`, unless another writer was first. A store may refuse a
-   * writer's own repeated request, so the result is whatever is the newest record afterwards.
+   * writer's own retried request, so `done` gets whichever record is the newest afterwards.
    */
   append(last: ArbiterRecord | null, statement: Statement, done: Found): void {
     const record = this.#recordOf((last?.number ?? 0) + 1, statement);
@@ -103,7 +119,7 @@ export class Records {
     });
   }
 
-  /** The record is null if the bucket has none of this number. */
+  /** Reads the record with this number. `done` gets null if the bucket has none. */
   read(number: number, done: Found): void {
     const name = this.#nameOf(number);
     this.#bucket.read(this.#url, name, (error, text) => {
@@ -124,7 +140,7 @@ export class Records {
   }
 }
 
-/** Gives null if the text is no record. */
+/** Parses the JSON of an arbiter record. Returns null if the text is not one. */
 export function decodeRecord(text: string): ArbiterRecord | null {
   try {
     const record = JSON.parse(text) as ArbiterRecord;

@@ -45,7 +45,7 @@ const Tag = {
 const CAUGHT_UP_TAG = 0x10;
 const PASSED_TAG = 0x1a;
 
-/** Writes a WatchEventsResponse. */
+/** Encodes change-feed events as a WatchEventsResponse. */
 export function encodeEvents(
   events: readonly FeedEvent[],
   isCaughtUp = false,
@@ -88,7 +88,10 @@ function writeRecord(writer: Writer, tag: number, account: Uint32Array | null): 
   if (account !== null) writeAccount(writer, tag, account, 0, false);
 }
 
-/** An account without money has balances, all 0. One that another unit holds has none. */
+/**
+ * Writes the balances of one side of a transfer, even if all are 0. Writes nothing for null, which
+ * stands for an account in another unit.
+ */
 function writeSide(writer: Writer, tag: number, balances: Uint32Array | null): void {
   if (balances !== null) writeBalances(writer, tag, balances, 0);
 }

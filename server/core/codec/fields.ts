@@ -1,4 +1,7 @@
-/** A tag is field number << 3 | wire type. The codecs by hand have them as constants, for speed. */
+/**
+ * The protobuf tags (field number << 3 | wire type) of `Transfer`, as constants for the
+ * hand-written codecs.
+ */
 
 export const TransferTag = {
   id: 0x0a,

@@ -10,13 +10,19 @@ import {
 } from '@bufbuild/protobuf';
 import { Reader } from './reader.ts';
 
-/** A value may take two bytes to send and microseconds to decode. All ledgers and feeds fit in this. */
+/**
+ * Default limit on the field values in a request, because a value may take 2 bytes to send but
+ * microseconds to decode. It is enough to list all ledgers or feeds.
+ */
 const VALUES_MAX = 8_190;
 
-/** The Reader takes both lists by field number, to name fields in its refusals. */
+/**
+ * A protobuf message's field names and wire types, indexed by field number. `Reader` uses them to
+ * validate tags and to name fields in its errors.
+ */
 export interface Fields {
   readonly names: readonly string[];
-  /** Wire types are 0 for a varint, 1 for fixed64 and 2 for bytes. Here -1 stands for no field. */
+  /** Wire type by field number: 0 for a varint, 1 for fixed64, 2 for bytes, and -1 for no field. */
   readonly wireTypes: readonly number[];
 }
 
@@ -31,9 +37,9 @@ export function fieldsOf({ fields }: DescMessage): Fields {
 }
 
 /**
- * Reads a request by its generated schema. Protobuf passes over fields that it doesn't know, though
- * one may ask for something: therefore this function checks all of them first. It throws
- * EvenkeelError 'invalid_request' and nothing else, whatever the bytes.
+ * Decodes a request by its generated schema. Protobuf would ignore unknown fields, although one may
+ * request something, so all fields are validated first. Throws only EvenkeelError
+ * 'invalid_request', whatever the bytes.
  */
 export function decodeRequest<Schema extends DescMessage>(
   schema: Schema,
@@ -62,8 +68,8 @@ export function decodeRequest<Schema extends DescMessage>(
     reader.leaveEvent(outer.names);
     events += 1;
   });
-  // A field of bytes is a view of its request. As one of a Buffer it would have a slice() that
-  // copies nothing.
+  // A decoded bytes field is a view of the request. If that were a Buffer, the field's slice()
+  // would not copy.
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   return fromBinary(schema, plain, { readUnknownFields: false });
 }
@@ -98,7 +104,10 @@ function checkFields(
   }
 }
 
-/** The wire type of a list is that of one of its values. */
+/**
+ * Returns the field's protobuf wire type. For a repeated field, that is the wire type of one
+ * element.
+ */
 function wireTypeOf({ scalar, message }: DescField): number {
   if (scalar === ScalarType.FIXED64) return 1;
   const isLong = scalar === ScalarType.STRING || scalar === ScalarType.BYTES;
@@ -133,7 +142,10 @@ function checkValue(reader: Reader, field: DescField, textBytesMax?: number): vo
   }
 }
 
-/** All maps of the contract have texts as keys and values, which are fields 1 and 2 of an entry. */
+/**
+ * Validates one entry of a protobuf map. All maps of the API have strings as keys (field 1) and
+ * values (field 2).
+ */
 function checkPair(reader: Reader, textBytesMax?: number): void {
   const end = reader.length();
   while (reader.pos < end) {

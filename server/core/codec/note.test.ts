@@ -139,7 +139,7 @@ it('agrees with a strict decoder on what is UTF-8', () => {
   }
 });
 
-it('takes 750 of the largest notes, refuses a request beyond an entry, and splits such a bundle', () => {
+it('takes 750 of the largest notes, refuses a request beyond an entry, and splits a coalesced request of that size', () => {
   expect(decodeCreateTransfers(request(Array(750).fill(LARGEST))).count).toBe(750);
   const bundle = request(Array(900).fill(LARGEST), { bundle: true });
   expect(() => decodeCreateTransfers(bundle)).toThrow(

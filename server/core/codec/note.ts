@@ -1,4 +1,7 @@
-/** Translates between the message `Note` and the packed form of ledger/note.ts. */
+/**
+ * Translates between the protobuf message `Note` (a transfer's remittance data) and the packed form
+ * of ledger/note.ts.
+ */
 import { WORD_BYTES } from '../../../ledger/layout.ts';
 import {
   contentOf,
@@ -22,7 +25,7 @@ import { fieldsOf } from './messages.ts';
 import { type Reader, SET_BY_LEDGER } from './reader.ts';
 import type { Writer } from './writer.ts';
 
-/** The texts are fields 1 to 4. */
+/** Maximum characters of a transfer note's texts, which are its protobuf fields 1 to 4. */
 const { reference, text, partyName, partyAccount } = NOTE_CHARACTERS_MAX;
 const CHARACTERS_MAX = [reference, text, partyName, partyAccount];
 const ACCOUNT_RANGE = 2 * (CHARACTERS_MAX.length - 1);
@@ -45,32 +48,43 @@ const [ZERO, DASH] = [0x30, 0x2d];
 const NOTE_WORDS_MAX = noteWords(NOTE_CONTENT_BYTES_MAX);
 
 /**
- * Checks the notes of a request, and packs them one after the other, without nonce and hash. It
- * serves one request at a time, and reuses its memory.
+ * Validates the transfer notes (remittance data) of a request, and packs them back to back, leaving
+ * nonce and hash empty. It serves one request at a time, and reuses its memory.
  */
 export class NotePacker {
   #words = new Uint32Array(0);
   #bytes = new Uint8Array(0);
-  /** The notes so far take so many words. */
+  /** Number of u32 words that the notes packed so far take. Set it to 0 to begin a request. */
   length = 0;
-  /** Start and end in the request of each text, and then of the key and the value of each pair. */
+  /**
+   * Start and end offsets in the request of the current note's 4 texts, then of the key and value
+   * of each metadata pair.
+   */
   readonly #ranges = new Uint32Array(2 * CHARACTERS_MAX.length + 4 * NOTE_PAIRS_MAX);
-  /** The party's account is read from these bytes instead of the request if it was long. */
+  /**
+   * The normalized `party_account`, which replaces the request's bytes if those were over the
+   * length limit. Otherwise null.
+   */
   #account: Uint8Array | null = null;
 
-  /** Gives the records with the notes behind them. */
+  /**
+   * Copies the transfer records into `memory`, followed by the packed notes, and returns `memory`.
+   */
   behind(records: Uint32Array, memory: Uint32Array): Uint32Array {
     memory.set(records);
     memory.set(this.#words.subarray(0, this.length), records.length);
     return memory;
   }
 
-  /** True if the text of the note that was read last is more than spaces. */
+  /** Whether the `text` field of the last note read contains anything but spaces. */
   hasText({ bytes }: Reader): boolean {
     return bytes.subarray(this.#ranges[2], this.#ranges[3]).some((byte) => byte !== 0x20);
   }
 
-  /** Reads the note that is next in a transfer. The result is false if it is empty, and so none. */
+  /**
+   * Validates and packs the note at the reader's position. Returns false for an empty note, which
+   * counts as none.
+   */
   read(reader: Reader, transferNames: readonly string[]): boolean {
     const ranges = this.#ranges;
     const firstPair = 2 * CHARACTERS_MAX.length;
@@ -123,7 +137,10 @@ export class NotePacker {
     this.#ranges.set([0, this.#account.length], ACCOUNT_RANGE);
   }
 
-  /** Reads a pair into the ranges at `at`, and moves it to its place in the order of the keys. */
+  /**
+   * Reads a metadata pair into `#ranges` at `at`, and insertion-sorts it by key among the pairs
+   * from `first` on.
+   */
   #readPair(reader: Reader, first: number, at: number): void {
     const ranges = this.#ranges.fill(0, at, at + 4);
     const outerEnd = reader.enter('note.metadata', PAIR.names);
@@ -213,10 +230,16 @@ function compareKeys(bytes: Uint8Array, ranges: Uint32Array, a: number, b: numbe
 }
 
 const NOT_UTF_8 = 'not UTF-8; encode it as that';
-/** The lowest code point that needs so many further bytes. */
+/**
+ * The lowest code point that UTF-8 encodes with 0, 1, 2 or 3 continuation bytes. Detects overlong
+ * encodings.
+ */
 const CODE_MIN = [0, 0x80, 0x800, 0x1_0000];
 
-/** Reads a text of a note up to `end`, without making a string of it. */
+/**
+ * Validates a transfer note's text up to `end` (UTF-8, allowed characters, length) and moves the
+ * reader past it, without creating a string.
+ */
 export function checkText(reader: Reader, end: number, charactersMax: number): void {
   const { bytes } = reader;
   let count = 0;
@@ -240,7 +263,7 @@ export function checkText(reader: Reader, end: number, charactersMax: number): v
   reader.pos = end;
 }
 
-/** Gives the number YYYYMMDD, or 0 for an empty text. */
+/** Reads a YYYY-MM-DD string, and returns the number YYYYMMDD, or 0 for an empty string. */
 function readDay(reader: Reader): number {
   const end = reader.length();
   const { bytes, pos } = reader;
@@ -257,7 +280,10 @@ function readDay(reader: Reader): number {
   return isDate && isValueDay(date) ? date : reader.fail(NoteRefusal.valueDay);
 }
 
-/** Writes a packed note as the field `note` of a transfer. That takes fewer bytes than `note` has. */
+/**
+ * Writes a packed note as the protobuf field `note` of a transfer. The output is shorter than
+ * `note.byteLength`.
+ */
 export function writeNote(writer: Writer, note: Uint32Array): void {
   // The tag of field 16 has two bytes.
   writer.bytes[writer.pos] = 0x82;

@@ -79,7 +79,7 @@ describe.each(DECODERS.flatMap((decoder) => decoder.messages.map((name) => ({ de
   },
 );
 
-it('hints are passed over inside of events, too, and conditions are not', () => {
+it('unknown hint fields are skipped inside events too, and unknown conditions are not', () => {
   for (const decoder of DECODERS) {
     for (const name of decoder.messages) {
       const inner = message(name).fieldsArray[0]?.resolvedType;

@@ -29,18 +29,18 @@ import { invalid, Reader } from './reader.ts';
 import { u128Of, wordsOf } from './values.ts';
 
 /**
- * These functions read the requests of reads. They refuse a filter that nothing can meet, for the
- * answer would look like books without such a row.
+ * Decodes the requests of the read API. A filter that nothing can match is refused, because its
+ * empty result would look as if there were no such row.
  */
 
 export interface DecodedBalanceQuery {
   readonly accountId: Uint32Array;
-  /** 0n stands for now. */
+  /** The time as of which to read the balance, in ns. 0n means now. */
   readonly timestamp: bigint;
 }
 
 export interface DecodedStatements {
-  /** Each account has a query. */
+  /** One query per requested account. */
   readonly queries: readonly AccountTransfersRequest[];
   readonly consistent: boolean;
 }
@@ -80,7 +80,7 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
   const shared = accountTransfersOf({ ...query, limit });
   const queries = accountIds.map((id, i) => {
     const accountId = wordsOf(id, `account_ids[${i}]`);
-    // Each of these would ask all units for hundreds of rows.
+    // Each spread (sharded) account would ask all units for hundreds of rows.
     if (isSpreadId(accountId, 0))
       throw invalid(`account_ids[${i}]: is spread, must be read by GetAccountTransfers`);
     return { ...shared, accountId, isBrief: true };
@@ -183,7 +183,10 @@ function queryOf(request: Query): AccountQuery {
   };
 }
 
-/** Pages with notes are shorter. */
+/**
+ * Returns the query fields for a request that wants transfer notes, with the page size capped at
+ * NOTED_ROWS_MAX. Returns false if it wants none.
+ */
 function notesOf({ notes, limit }: GetAccountTransfersRequest | QueryTransfersRequest) {
   return notes && { notes, limit: Math.min(limit || NOTED_ROWS_MAX, NOTED_ROWS_MAX) };
 }
@@ -192,7 +195,7 @@ function referenceOf(text: string): Uint8Array {
   if (text === '')
     throw invalid('reference: empty matches nothing; leave the field out to match any value');
   const bytes = Buffer.from(text);
-  // A reader that has read no tag names field 0 in its refusals.
+  // A reader that has read no tag uses the name of field 0 in its errors.
   checkText(new Reader(bytes, ['reference']), bytes.length, NOTE_CHARACTERS_MAX.reference);
   return bytes;
 }
@@ -205,7 +208,10 @@ function checkTimestamp(name: string, timestamp: bigint): void {
   if (timestamp > TIMESTAMP_MAX) throw invalid(`${name}: above 2^63-1`);
 }
 
-/** No record has 0 in this field, and a client that means any record leaves the field out. */
+/**
+ * Returns a filter value after checking that it can match: no record has 0 in the field, or more
+ * than `max`. To match any value, a client omits the field.
+ */
 function met(name: string, value: number, max = 0xffff_ffff): number {
   if (value > max) throw invalid(`${name}: ${value}, at most ${max}`);
   if (value === 0)

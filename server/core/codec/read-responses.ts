@@ -19,15 +19,15 @@ import { Writer } from './writer.ts';
 
 const LIST_TAG = 0x0a;
 const BOOKED_BYTES_MAX = 3 + TRANSFER_BYTES_MAX + 9;
-/** A page token comes after its tag, and a length of up to 3 bytes. */
+/** Maximum bytes before a page token: its tag, and a length of up to 3 bytes. */
 const TOKEN_HEADER_BYTES_MAX = 4;
 
-/** Writes a LookupAccountsResponse of account records. */
+/** Encodes packed account records as a LookupAccountsResponse. */
 export function encodeAccounts(records: Uint32Array): Buffer {
   return encodeQueriedAccounts(records, new Uint8Array(0));
 }
 
-/** Writes a QueryAccountsResponse of account records. */
+/** Encodes packed account records and a page token as a QueryAccountsResponse. */
 export function encodeQueriedAccounts(records: Uint32Array, token: Uint8Array): Buffer {
   const count = records.length / RECORD_WORDS;
   const writer = new Writer(count * ACCOUNT_BYTES_MAX + TOKEN_HEADER_BYTES_MAX + token.length);
@@ -38,7 +38,7 @@ export function encodeQueriedAccounts(records: Uint32Array, token: Uint8Array): 
   return writer.finish();
 }
 
-/** Writes a LookupTransfersResponse of rows that have TRANSFER_ROW_WORDS each. */
+/** Encodes transfer rows, of TRANSFER_ROW_WORDS each, as a LookupTransfersResponse. */
 export function encodeTransfers(rows: Uint32Array, notes: RowNotes = []): Buffer {
   const writer = new Writer(
     (rows.length / TRANSFER_ROW_WORDS) * TRANSFER_BYTES_MAX + bytesOf(notes),
@@ -49,7 +49,9 @@ export function encodeTransfers(rows: Uint32Array, notes: RowNotes = []): Buffer
   return writer.finish();
 }
 
-/** Writes a QueryTransfersResponse of rows that have TRANSFER_ROW_WORDS each. */
+/**
+ * Encodes transfer rows, of TRANSFER_ROW_WORDS each, and a page token as a QueryTransfersResponse.
+ */
 export function encodeQueriedTransfers(
   rows: Uint32Array,
   token: Uint8Array,
@@ -69,8 +71,8 @@ export function encodeQueriedTransfers(
 }
 
 /**
- * Writes a GetAccountTransfersResponse. `words` begins with the account's record; rows follow, each
- * with balances if they were asked for.
+ * Encodes a GetAccountTransfersResponse. `words` holds the account's record and then the transfer
+ * rows, each followed by its balances if `balances` is true.
  */
 export function encodeAccountTransfers(
   words: Uint32Array,
@@ -98,7 +100,10 @@ export function encodeAccountTransfers(
   return writer.finish();
 }
 
-/** Gives the rows among the words that `encodeAccountTransfers` takes. */
+/**
+ * Splits a page of an account's statement (the account's record, then transfer rows with optional
+ * balances) into views of its rows.
+ */
 export function statementRows(words: Uint32Array, balances: boolean): Uint32Array[] {
   return rowsOf(words.subarray(RECORD_WORDS), TRANSFER_ROW_WORDS + (balances ? BALANCES_WORDS : 0));
 }
@@ -109,7 +114,10 @@ export function rowsOf(words: Uint32Array, stride: number = TRANSFER_ROW_WORDS):
   );
 }
 
-/** Writes a GetStatementsResponse. `notes` are those of the rows of all pages. */
+/**
+ * Encodes a GetStatementsResponse. `notes` has the transfer notes for the rows of all pages, in
+ * order.
+ */
 export function encodeStatements(
   pages: readonly StatementPage[],
   balances: boolean,
@@ -125,7 +133,7 @@ export function encodeStatements(
   return writer.finish();
 }
 
-/** Writes a GetAccountBalanceResponse of BALANCE_WORDS. */
+/** Encodes a balance result, laid out as in `BalanceWord`, as a GetAccountBalanceResponse. */
 export function encodeAccountBalance(words: Uint32Array): Buffer {
   const writer = new Writer(BALANCES_BYTES_MAX + 6 + 2 + 18 + 3);
   writeBalances(writer, 0x0a, words, BalanceWord.balances);
@@ -137,7 +145,10 @@ export function encodeAccountBalance(words: Uint32Array): Buffer {
   return writer.finish();
 }
 
-/** Messages of booked transfers share their first two fields. */
+/**
+ * Writes a transfer as field 1 and its booking timestamp as field 2, which all messages of booked
+ * transfers begin with.
+ */
 function writeBooked(
   writer: Writer,
   words: Uint32Array,

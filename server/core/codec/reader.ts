@@ -1,34 +1,46 @@
 import { EvenkeelError } from '../error.ts';
 
-/** Requests name zones, currencies and addresses, which are all far shorter. */
+/**
+ * Default length limit of a string field. Requests name zones, currencies and addresses, which are
+ * all far shorter.
+ */
 const TEXT_BYTES_MAX = 1_024;
 
 /**
- * Reads protobuf bytes that anyone may have sent. It checks every length and position, never
- * recurses, and refuses by an EvenkeelError 'invalid_request' that names field and event.
+ * Reads untrusted protobuf bytes. It checks every length and position, and never recurses. On bad
+ * input it throws EvenkeelError 'invalid_request', naming the field and the event (list element).
  */
 export class Reader {
   readonly bytes: Uint8Array;
   pos = 0;
-  /** Where the message ends that is being read: the whole request, or one event in it. */
+  /** End offset of the message being read: the whole request, or a message nested in it. */
   end: number;
 
   #tag = 0;
-  /** The index of the event that is being read in the field `#list`. Outside of events it is -1. */
+  /**
+   * Index of the element being read in the repeated field `#list`, or -1 outside of one. For error
+   * messages.
+   */
   #event = -1;
   #list = '';
-  /** The path within the event of the message that is being read, if it is not the event itself. */
+  /**
+   * Path of the nested message being read within a list element, such as 'note', or '' for the
+   * element itself. For error messages.
+   */
   #inner = '';
   #names: readonly string[];
 
-  /** `names` has the names of the fields by number, for the text of refusals. */
+  /** `names` has the message's field names by number, for error messages. */
   constructor(bytes: Uint8Array, names: readonly string[]) {
     this.bytes = bytes;
     this.end = bytes.length;
     this.#names = names;
   }
 
-  /** Goes into event `index` of the field `list`, which is next in the bytes. */
+  /**
+   * Enters the nested message at the current position, which is element `index` of the repeated
+   * field `list`.
+   */
   enterEvent(list: string, index: number, names: readonly string[]): void {
     this.end = this.length();
     this.#list = list;
@@ -43,7 +55,10 @@ export class Reader {
     this.end = this.bytes.length;
   }
 
-  /** Goes into a message within an event, and returns the end of the one around it for `leave`. */
+  /**
+   * Enters a message nested in a list element. Returns the end of the enclosing message, to pass to
+   * `leave`.
+   */
   enter(path: string, names: readonly string[]): number {
     const { end } = this;
     this.leave(this.length(), path, names);
@@ -57,7 +72,7 @@ export class Reader {
     this.#tag = 0;
   }
 
-  /** A tag is field number << 3 | wire type. */
+  /** Reads a tag: field number << 3 | wire type. */
   tag(): number {
     const byte = this.pos < this.end ? this.bytes[this.pos]! : 0x80;
     if (byte < 0x80) {
@@ -70,12 +85,15 @@ export class Reader {
     return this.#tag;
   }
 
-  /** Reads on to the next field with that tag. Hints may stand before it. */
+  /**
+   * Reads on until after the next occurrence of `tag`. Only ignorable fields (numbered from
+   * FIRST_HINT) may come before it.
+   */
   skipTo(tag: number, wireTypes: readonly number[]): void {
     while (this.tag() !== tag) this.skipUnknown(wireTypes);
   }
 
-  /** Reads at most 32 bits, in up to 5 bytes: some encoders pad lengths. */
+  /** Reads a varint of at most 32 bits, in up to 5 bytes, because some encoders pad lengths. */
   varint(): number {
     const { bytes, end } = this;
     let { pos } = this;
@@ -94,7 +112,7 @@ export class Reader {
     return this.fail('varint of more than 5 bytes');
   }
 
-  /** Reads 64 bits that a double holds exactly. */
+  /** Reads a 64-bit varint, and refuses values above 2^53-1, which a double can't hold exactly. */
   uint53(): number {
     let value = 0;
     for (let unit = 1; unit <= 2 ** 63; unit *= 128) {
@@ -119,7 +137,7 @@ export class Reader {
     return this.varint() !== 0;
   }
 
-  /** Reads a length and returns where that many bytes end. */
+  /** Reads a length prefix, and returns the offset at which that many bytes end. */
   length(): number {
     const length = this.varint();
     const end = this.pos + length;
@@ -140,7 +158,7 @@ export class Reader {
     }
   }
 
-  /** Reads at most 16 bytes, big-endian, into four words, the lowest first. */
+  /** Reads a big-endian number of at most 16 bytes into 4 u32 words, lowest first. */
   u128(words: Uint32Array, offset: number): void {
     const end = this.length();
     const { bytes, pos } = this;
@@ -165,7 +183,7 @@ export class Reader {
     }
   }
 
-  /** Reads eight bytes, little-endian, into two words, the lowest first. */
+  /** Reads 8 little-endian bytes into 2 u32 words, lowest first. */
   fixed64(words: Uint32Array, offset: number): void {
     const { bytes, pos } = this;
     if (pos + 8 > this.end) this.fail('truncated');
@@ -175,8 +193,8 @@ export class Reader {
   }
 
   /**
-   * Skips the field of the last tag if it is a hint, and refuses any other: one that asks for
-   * something must never be passed over.
+   * Handles a tag that the decoder didn't expect: skips an unknown field numbered from FIRST_HINT,
+   * and throws on any other, because a field that requests something must never be ignored.
    */
   skipUnknown(wireTypes: readonly number[]): void {
     const field = this.#tag >>> 3;
@@ -194,7 +212,7 @@ export class Reader {
     this.fail(`wire type ${this.#tag & 7}, expected ${expected}`);
   }
 
-  /** Skips the value of the last tag, which may be a group of fields. */
+  /** Skips the value of the last tag read, which may be a protobuf group. */
   #skip(): void {
     const groups: number[] = [];
     do {
@@ -240,7 +258,10 @@ export class Reader {
     this.pos += count;
   }
 
-  /** Refuses a message for a field that it lacks. */
+  /**
+   * Throws `invalid_request` naming the field with number `field`, such as a missing one, instead
+   * of the last field read.
+   */
   failMissing(field: number, reason: string): never {
     this.#tag = field << 3;
     return this.fail(reason);
@@ -260,17 +281,20 @@ export class Reader {
 }
 
 /**
- * A server ignores fields that it doesn't know from this number on: they are hints. Those below may
- * ask for something.
+ * The lowest protobuf field number for optional hints, which a server ignores if it doesn't know
+ * them. Unknown fields below it may request something, and are refused.
  */
 export const FIRST_HINT = 1_000;
-/** Clients look for "older than your client". */
+/**
+ * Ends the error message for an unknown field. Clients match on "older than your client", so keep
+ * those words.
+ */
 const NEWER_CLIENT =
   ': this server is older than your client, which asks for something new; upgrade the servers first';
-/** Nobody nests groups, which protobuf itself has given up. */
+/** Maximum nesting depth of skipped protobuf groups, a deprecated feature. */
 const GROUPS_MAX = 100;
 
-/** This wire type stands for a field that requests must not have. */
+/** A pseudo wire type for output-only fields, which requests must not contain. */
 export const SET_BY_LEDGER = -2;
 
 export function invalid(message: string): EvenkeelError {

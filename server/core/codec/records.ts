@@ -11,7 +11,10 @@ import { AccountTag, TransferTag } from './fields.ts';
 import { writeNote } from './note.ts';
 import type { Writer } from './writer.ts';
 
-/** With tag and length a u128 takes up to 18 bytes, a u64 9, a u32 6, a u16 4. */
+/**
+ * Maximum size of an encoded `Account`. With tag and length, a u128 takes up to 18 bytes, a u64 9,
+ * a u32 6 and a u16 4.
+ */
 export const ACCOUNT_BYTES_MAX = 3 + 7 * 18 + 2 * 9 + 2 * 6 + 2 * 4;
 export const TRANSFER_BYTES_MAX = 3 + 6 * 18 + 3 * 9 + 3 * 6 + 3 * 4;
 export const BALANCES_BYTES_MAX = 2 + 4 * 18;
@@ -19,7 +22,7 @@ export const BALANCES_BYTES_MAX = 2 + 4 * 18;
 const NS_PER_SECOND = 1_000_000_000n;
 const AVAILABLE = new Uint32Array(4);
 
-/** An account record begins at `base`. */
+/** Writes the packed account record at `base` as a protobuf `Account`. */
 export function writeAccount(
   writer: Writer,
   tag: number,
@@ -46,7 +49,10 @@ export function writeAccount(
   writer.close(start);
 }
 
-/** BALANCES_WORDS begin at `base`. */
+/**
+ * Writes the available balance (posted credits less pending and posted debits, at least 0) of the 4
+ * balances at `base`.
+ */
 export function writeAvailable(
   writer: Writer,
   tag: number,
@@ -57,7 +63,10 @@ export function writeAvailable(
   writer.u128(tag, AVAILABLE, 0);
 }
 
-/** A transfer row with its pending state begins at `base`. The bytes of a packed `note` come on top of TRANSFER_BYTES_MAX. */
+/**
+ * Writes the packed transfer row at `base` as a protobuf `Transfer`. It takes at most
+ * TRANSFER_BYTES_MAX plus the size of the packed `note`.
+ */
 export function writeTransfer(
   writer: Writer,
   tag: number,
@@ -97,7 +106,10 @@ function writeExpiry(writer: Writer, words: Uint32Array, base: number): void {
   writer.fixed64(TransferTag.expiresTimestamp, Uint32Array.of(lo, hi), 0);
 }
 
-/** BALANCES_WORDS begin at `base`. */
+/**
+ * Writes the 4 packed u128 balances at `base` (debits and credits, each pending and posted) as a
+ * nested message.
+ */
 export function writeBalances(writer: Writer, tag: number, words: Uint32Array, base: number): void {
   const start = writer.open(tag);
   writer.u128(0x0a, words, base);

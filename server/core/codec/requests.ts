@@ -1,26 +1,3 @@
-/**
- * This folder translates between the protobuf of the client API (proto/evenkeel/v1/) and the packed
- * words that the rest of the server works on (ledger/layout.ts). A generated decoder would make an
- * object for every transfer, and more for its fields. So creates and look-ups are read here by
- * hand, straight into records, and results, records and events are written straight from words
- * (responses.ts, read-responses.ts, events.ts). Other requests use the generated schemas
- * (messages.ts). Tags are constants in the code by hand, so a new field must be added here too.
- *
- * The bytes may come from anyone. `Reader` checks every length and never recurses, and a decoder
- * throws `invalid_request` and nothing else, naming the field and the event. What passes has the
- * form that the gateway relies on, such as 1 to EVENTS_PER_REQUEST_MAX events. Whether a transfer
- * may be booked is for the ledger to say, with a status for each event.
- *
- * Unlike protobuf, the decoders refuse unknown fields: a newer client may be asking for something,
- * and a server that passed over it would book what was not meant. Only fields from number 1,000 on,
- * which are hints, are skipped (reader.ts).
- *
- * A `Writer` does not grow. Each encoder works out the largest size that its answer can have, and
- * `finish` throws if that was too small. Statuses that servers use among themselves must not reach
- * an encoder, which throws on them.
- *
- * Messages between servers are encoded elsewhere, in server/node/peers/.
- */
 import { BLOCKING } from '../../../ledger/block.ts';
 import {
   AccountWord,
@@ -47,31 +24,40 @@ import { NotePacker } from './note.ts';
 import { FIRST_HINT, invalid, Reader, SET_BY_LEDGER } from './reader.ts';
 
 /**
- * These functions read events straight into packed words, without an object or a BigInt for any.
- * They throw EvenkeelError 'invalid_request' and nothing else, whatever the bytes.
+ * Hand-written decoders for create and look-up requests. They read protobuf straight into packed
+ * u32 words, without an object or BigInt per event, and throw only EvenkeelError 'invalid_request',
+ * whatever the bytes.
  */
 
 export interface DecodedTransfers {
-  /** Each transfer has RECORD_WORDS, and their notes follow (gateway/noted-records.ts). */
+  /**
+   * The packed transfers, of RECORD_WORDS each, followed by their notes (gateway/noted-records.ts).
+   */
   readonly records: Uint32Array;
   readonly count: number;
   readonly balances: boolean;
-  /** The answer may overtake those to earlier messages. */
+  /** Whether the response may overtake the responses to earlier messages of the stream. */
   readonly anyOrder: boolean;
-  /** Each transfer counts as a message of its own. */
+  /**
+   * Whether this is a coalesced request: independent transfers, each of which counts as a stream
+   * message of its own.
+   */
   readonly isBundle: boolean;
-  /** These are unchecked, and may be fewer than the transfers. */
+  /**
+   * The W3C `traceparent` of each transfer, in order. They are not validated, and may be fewer than
+   * the transfers.
+   */
   readonly traceparents: readonly string[];
 }
 
 export interface DecodedAccounts {
-  /** Each account has RECORD_WORDS. */
+  /** The packed accounts, of RECORD_WORDS each. */
   readonly records: Uint32Array;
   readonly count: number;
 }
 
 export interface DecodedIds {
-  /** Each id has four words. */
+  /** The ids, of 4 u32 words each. */
   readonly ids: Uint32Array;
   readonly count: number;
   readonly consistent: boolean;
@@ -98,7 +84,10 @@ const TRACEPARENT_TAG = (FIRST_HINT << 3) | 2;
 const CONSISTENT_TAG = 0x10;
 const NOTES_TAG = 0x18;
 const TRANSFERS_FLAGS: readonly number[] = [BALANCES_TAG, ANY_ORDER_TAG, BUNDLE_TAG];
-/** This replaces the flag `noted` on a transfer without a note, which is then refused as reserved. */
+/**
+ * An invalid transfer flag. It replaces the flag `noted` on a transfer without a note, so that the
+ * ledger refuses the transfer for a reserved flag.
+ */
 const RESERVED_FLAG = 1 << 15;
 
 const packer = new NotePacker();
@@ -136,7 +125,7 @@ export function decodeCreateTransfers(
   const decoded = { records, count, balances, anyOrder, isBundle, traceparents };
   if (packer.length === 0) return decoded;
   const words = records.length + packer.length;
-  // A bundle is split into requests that fit.
+  // A coalesced request is later split into requests that fit.
   if (words * WORD_BYTES > NOTED_REQUEST_BYTES_MAX && !(isBundle && isStream)) {
     throw invalid(
       `transfers: ${count} take ${words * WORD_BYTES} bytes with their notes, at most ${NOTED_REQUEST_BYTES_MAX}; send fewer in each request: 750 always fit`,
@@ -145,7 +134,10 @@ export function decodeCreateTransfers(
   return { ...decoded, records: packer.behind(records, slab.take(words)) };
 }
 
-/** A hint is never a reason to refuse a request, whatever its form. */
+/**
+ * Drops the wire types of the hint fields (numbered from FIRST_HINT), so that a hint of the wrong
+ * wire type is skipped instead of refused.
+ */
 function withoutHints({ names, wireTypes }: Fields): Fields {
   const own = wireTypes.slice(0, FIRST_HINT);
   return { names, wireTypes: own.slice(0, own.findLastIndex((type) => type !== undefined) + 1) };
@@ -173,7 +165,7 @@ export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {
   return { records, count };
 }
 
-/** LookupTransfersRequest has the fields of LookupAccountsRequest, and `notes`. */
+/** Decodes a LookupTransfersRequest, which has the fields of LookupAccountsRequest, and `notes`. */
 export function decodeTransferLookup(bytes: Uint8Array): DecodedIds {
   return decodeLookup(bytes, 'transfers');
 }
@@ -205,9 +197,9 @@ export function decodeLookup(bytes: Uint8Array, of: keyof typeof LOOKUPS = 'acco
 }
 
 /**
- * Counts the events in field 1, so that their records can be made at once. It checks every tag of
- * the request for the pass that follows. `flags` are the tags of varint fields that may stand
- * between events.
+ * First decoding pass: counts the elements of the repeated field 1, so that their records can be
+ * allocated at once, validates all top-level tags, and rewinds the reader. `flags` are the tags of
+ * varint fields allowed between the elements.
  */
 function countEvents(
   reader: Reader,
@@ -236,8 +228,8 @@ function countEvents(
 }
 
 /**
- * A post without an amount, taken for one of 0, would release the whole hold, which can't be
- * captured again.
+ * The error text for posting a pending transfer without an amount. Treated as 0, it would release
+ * the whole hold, which can't be captured again.
  */
 const POST_WITHOUT_AMOUNT =
   'not given; a post must say how much: 2^128-1 for all that is reserved, or less; for nothing send 0 as one zero byte, or void the transfer';
@@ -352,7 +344,7 @@ function readAccount(reader: Reader, records: Uint32Array, base: number): void {
         reader.fixed64(records, base + AccountWord.timestamp);
         break;
       case AccountTag.available:
-        // A program may send an account as it has read it.
+        // Ignored, so that a program can send an account back as it has read it.
         reader.u128(new Uint32Array(4), 0);
         break;
       default:

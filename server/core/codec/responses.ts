@@ -10,10 +10,13 @@ import { BALANCES_BYTES_MAX, writeBalances } from './records.ts';
 import { Writer } from './writer.ts';
 
 const LIST_TAG = 0x0a;
-/** A status has up to 11 bytes with its tag or with `chain_exists`, a timestamp 9. */
+/**
+ * Maximum size of an encoded result: 3 bytes of framing, 11 for the status (including any
+ * `chain_exists`), and 9 for the timestamp.
+ */
 const RESULT_BYTES_MAX = 3 + 11 + 9;
 const RESULT_WITH_BALANCES_BYTES_MAX = RESULT_BYTES_MAX + 2 * BALANCES_BYTES_MAX;
-/** The number of a message has 32 bits, and a tag. */
+/** Maximum size of an encoded stream message number: a tag and a 32-bit varint. */
 const MESSAGE_BYTES_MAX = 6;
 const MESSAGE_TAG = 0x10;
 const MESSAGES_TAG = 0x1a;
@@ -25,17 +28,21 @@ const ResultTag = {
   chainExists: 0x28,
 } as const;
 
-/** Stands in a result for `linked_event_failed` with `chain_exists`. No unit gives this status. */
+/**
+ * An internal result status that is encoded as `linked_event_failed` with `chain_exists` set, for a
+ * retried chain that is already booked. No unit returns this status.
+ */
 export const CHAIN_EXISTS = 0x7fff_ffff;
 
-/** Writes a CreateAccountsResponse of results that have RESULT_WORDS each. */
+/** Encodes packed results, of RESULT_WORDS each, as a CreateAccountsResponse. */
 export function encodeAccountResults(results: Uint32Array): Buffer {
   return encodeResults(results);
 }
 
 /**
- * Writes a CreateTransfersResponse of results that have RESULT_WORDS each, or
- * RESULT_WITH_BALANCES_WORDS. `messages` says which messages of a stream it answers.
+ * Encodes packed results as a CreateTransfersResponse. Each has RESULT_WORDS, or
+ * RESULT_WITH_BALANCES_WORDS if `balances` is true. `messages` has the numbers of the stream
+ * messages that it answers.
  */
 export function encodeTransferResults(
   results: Uint32Array,
@@ -92,7 +99,7 @@ function writeMessages(writer: Writer, messages: readonly number[]): void {
 
 function writeOutcome(writer: Writer, results: Uint32Array, base: number): void {
   const status = results[base + ResultWord.status]!;
-  // Servers have statuses among themselves, InternalStatus, that mean nothing to clients.
+  // An InternalStatus is for use between servers, and means nothing to clients.
   if (status === 0 || (status >= 0x8000_0000 && status !== AccountStatus.created)) {
     throw new Error(`codec: status ${status} is not for clients`);
   }

@@ -1,6 +1,9 @@
 import { invalid } from './reader.ts';
 
-/** The wire has ids, amounts and sums as big-endian bytes. */
+/**
+ * Decodes an id, amount or sum from at most 16 big-endian bytes. `name` is the field's name, for
+ * the error message.
+ */
 
 export function u128Of(bytes: Uint8Array, name: string): bigint {
   const words = wordsOf(bytes, name);
@@ -9,7 +12,7 @@ export function u128Of(bytes: Uint8Array, name: string): bigint {
   return value;
 }
 
-/** Gives four words, the lowest first. */
+/** Decodes at most 16 big-endian bytes into 4 u32 words, lowest first. */
 export function wordsOf(bytes: Uint8Array, name: string): Uint32Array {
   if (bytes.length > 16) throw invalid(`${name}: ${bytes.length} bytes, at most 16`);
   const words = new Uint32Array(4);
@@ -20,13 +23,13 @@ export function wordsOf(bytes: Uint8Array, name: string): Uint32Array {
   return words;
 }
 
-/** Gives as few bytes as the value needs. */
+/** Encodes a number as big-endian bytes without leading zeros. */
 export function bytesOf(value: bigint): Buffer {
   const hex = value === 0n ? '' : value.toString(16);
   return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
 }
 
-/** Gives as few bytes as the four words at `at` need. */
+/** Encodes the u128 in the 4 words at `at` as big-endian bytes without leading zeros. */
 export function bytesAt(words: Uint32Array, at: number): Buffer {
   const bytes = Buffer.alloc(16);
   for (let word = 0; word < 4; word += 1) bytes.writeUInt32BE(words[at + word]!, 12 - 4 * word);

@@ -1,5 +1,6 @@
 /**
- * Writes protobuf into a buffer that the caller made large enough. `finish` throws if it was not.
+ * Writes protobuf into a buffer of fixed size, which the caller must make large enough. `finish`
+ * throws if it was not.
  */
 export class Writer {
   readonly bytes: Buffer;
@@ -17,8 +18,8 @@ export class Writer {
   }
 
   /**
-   * Writes four words as big-endian bytes without leading zeros, and nothing for 0. The tag must
-   * fit into one byte.
+   * Writes the u128 at `offset` as big-endian bytes without leading zeros, and omits the field if
+   * it is 0. The tag must fit into 1 byte.
    */
   u128(tag: number, words: Uint32Array, offset: number): void {
     let top = 3;
@@ -46,7 +47,7 @@ export class Writer {
     this.pos = pos;
   }
 
-  /** Writes 0 too, for a field that may be set to it. */
+  /** Writes a u128 field even if it is 0, for fields whose presence matters. */
   u128Set(tag: number, words: Uint32Array, offset: number): void {
     const { pos } = this;
     this.u128(tag, words, offset);
@@ -56,7 +57,7 @@ export class Writer {
     this.pos = pos + 2;
   }
 
-  /** Writes two words, and nothing for 0. */
+  /** Writes the 2 words at `offset` as a fixed64 field, and omits the field if it is 0. */
   fixed64(tag: number, words: Uint32Array, offset: number): void {
     const low = words[offset]!;
     const high = words[offset + 1]!;
@@ -74,7 +75,7 @@ export class Writer {
     this.pos = pos + 9;
   }
 
-  /** Writes nothing for 0. */
+  /** Writes a varint field, and omits it if the value is 0. */
   uint32(tag: number, value: number): void {
     if (value === 0) return;
     this.bytes[this.pos] = tag;
@@ -83,7 +84,7 @@ export class Writer {
   }
 
   /**
-   * A value of 32 bits with the highest one set is negative on the wire, where it takes 10 bytes.
+   * Writes an enum field. A value with bit 31 set is negative on the wire, where it takes 10 bytes.
    */
   enumValue(tag: number, value: number): void {
     if (value < 0x8000_0000) {
@@ -113,7 +114,7 @@ export class Writer {
     this.pos = pos + 1;
   }
 
-  /** Writes nothing for no bytes. */
+  /** Writes a bytes field, and omits it if it is empty. */
   bytesField(tag: number, value: Uint8Array): void {
     if (value.length === 0) return;
     this.uint32(tag, value.length);
@@ -121,7 +122,10 @@ export class Writer {
     this.pos += value.length;
   }
 
-  /** Begins a nested message of less than 16,384 bytes. Its length is written by `close`. */
+  /**
+   * Begins a nested message of less than 16,384 bytes. Returns its start, to pass to `close`, which
+   * writes its length.
+   */
   open(tag: number): number {
     this.bytes[this.pos] = tag;
     this.pos += 2;
@@ -129,8 +133,8 @@ export class Writer {
   }
 
   /**
-   * Ends the nested message for which `open` gave `start`. A long one moves by one byte, to make
-   * room for its length.
+   * Ends the nested message for which `open` returned `start`. A message of 128 bytes or more is
+   * moved by 1 byte, because its length takes 2.
    */
   close(start: number): void {
     const { bytes } = this;

@@ -14,23 +14,30 @@ import type { Source } from '../reads/source.ts';
 import { safeIntegerAt, u64At } from '../words.ts';
 import type { FeedPosition } from './cursor.ts';
 
+/** The erasure of a transfer's note, as a change feed reports it. */
 export interface Erasure {
-  /** The sequence of the erasure's EVENT row. */
+  /** The erasure's sequence number among the unit's recorded events (EVENT rows). */
   readonly sequence: number;
   readonly timestamp: bigint;
-  /** These words begin with the id, the timestamp and the ledger of the transfer, as a note does. */
+  /**
+   * Packed words that begin with the transfer's id, timestamp and ledger, laid out as in
+   * `NoteWord`.
+   */
   readonly words: Uint32Array;
 }
 
-/** The erasures of notes that users have asked for and that a feed has not passed, oldest first. */
+/**
+ * A change feed's queue of the user-requested erasures of transfer notes that it has not yet
+ * reported, oldest first.
+ */
 export class Erasures {
   readonly #source: Source;
-  /** The feed began after the erasures up to this time. */
+  /** The time at which the feed began. Erasures up to this time are skipped. */
   readonly #after: bigint;
   readonly #waiting: Erasure[] = [];
-  /** All erasures up to this sequence have been read. */
+  /** The sequence number up to which all erasures have been read. */
   #sequence: number;
-  /** All erasures up to this log index have been read. */
+  /** The Raft log index up to which all erasures have been read, or -1 at first. */
   #index = -1;
 
   constructor(source: Source, { account, row, erasure = 0 }: FeedPosition) {
@@ -39,7 +46,10 @@ export class Erasures {
     this.#sequence = erasure;
   }
 
-  /** Until this is true there may be erasures that `next` does not know. */
+  /**
+   * Whether all erasures that the replica has applied have been read. If not, `next` may be missing
+   * some.
+   */
   get isRead(): boolean {
     return this.#index === this.#source.machine.index;
   }
@@ -48,17 +58,20 @@ export class Erasures {
     return this.#waiting.length === 0;
   }
 
-  /** True if all erasures up to that log index and time have been passed. */
+  /** Whether the feed has passed all erasures up to this Raft log index and time. */
   hasPassed(index: number, timestamp: bigint): boolean {
     return this.#index >= index && (this.isEmpty || this.#waiting[0]!.timestamp > timestamp);
   }
 
-  /** True if every erasure before that time has been read. */
+  /** Whether every erasure before `timestamp` has been read. */
   reaches(timestamp: bigint): boolean {
     return this.isRead || (this.#waiting.at(-1)?.timestamp ?? 0n) >= timestamp;
   }
 
-  /** Reads a limited number of further erasures. */
+  /**
+   * Reads a bounded batch of further erasures into the queue: first from SQLite, then those that
+   * are only in memory.
+   */
   read(): void {
     if (this.isRead || this.#waiting.length >= FEED_EVENTS_MAX) return;
     const { machine, books } = this.#source;

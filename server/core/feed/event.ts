@@ -1,4 +1,4 @@
-/** The numbers are those of proto/evenkeel/v1/ledger.proto. */
+/** The kinds of change-feed events, numbered as in proto/evenkeel/v1/ledger.proto. */
 export const EventKind = {
   accountCreated: 1,
   transfer: 2,
@@ -13,37 +13,51 @@ export type EventKind = (typeof EventKind)[keyof typeof EventKind];
 export const EventSide = { both: 0, debit: 1, credit: 2 } as const;
 export type EventSide = (typeof EventSide)[keyof typeof EventSide];
 
-/** One thing that happened in a unit. */
+/**
+ * One event of a unit's change feed: a new account, a transfer, the expiry of a pending transfer,
+ * or the erasure of a note.
+ */
 export interface FeedEvent {
   readonly kind: EventKind;
-  /** The unit booked the event at this time. */
+  /** The time at which the unit booked the event, in ns. */
   readonly timestamp: bigint;
-  /** A feed that starts from this cursor goes on after the event. */
+  /** The cursor with which a feed resumes after this event. */
   readonly cursor: Uint8Array;
-  /** Only `accountCreated` has the account's record here, without balances. */
+  /** The new account's record, without balances. Null unless the kind is `accountCreated`. */
   readonly account: Uint32Array | null;
   /**
-   * The transfer's row (TRANSFER_ROW_WORDS), with its state as of the event; null for `expired` and
-   * `accountCreated`.
+   * The transfer's row (TRANSFER_ROW_WORDS), with its pending state as of the event. Null for
+   * `expired`, `accountCreated` and `noteErased`.
    */
   readonly transfer: Uint32Array | null;
-  /** The requested amount in four words, if another one was booked. */
+  /** The requested amount (u128), if a different amount was booked. Otherwise null. */
   readonly requested: Uint32Array | null;
   /**
-   * The row of the pending transfer in its new state; null unless this event has posted, voided or
-   * expired it.
+   * The pending transfer's row in its new state, if this event posted, voided or expired it.
+   * Otherwise null.
    */
   readonly pending: Uint32Array | null;
   readonly side: EventSide;
-  /** The balances after the event (BALANCES_WORDS); null for a side that another unit holds. */
+  /**
+   * The debit account's balances after the event (BALANCES_WORDS). Null if another unit holds the
+   * account.
+   */
   readonly debitBalances: Uint32Array | null;
   readonly creditBalances: Uint32Array | null;
-  /** The records of the same accounts, without balances. */
+  /** The debit account's record, without balances. Null if another unit holds the account. */
   readonly debitAccount: Uint32Array | null;
   readonly creditAccount: Uint32Array | null;
-  /** The packed notes of `transfer` and `pending`, once they have been added (noted-events.ts). */
+  /**
+   * The packed note (remittance data) of `transfer`. Undefined until `addNotes` has filled it in.
+   */
   readonly note?: Uint32Array | null;
+  /**
+   * The packed note (remittance data) of `pending`. Undefined until `addNotes` has filled it in.
+   */
   readonly pendingNote?: Uint32Array | null;
-  /** Only `noteErased` has this. It begins as a note does, with id, timestamp and ledger. */
+  /**
+   * Only for `noteErased`: the id, timestamp and ledger of the transfer whose note was erased, laid
+   * out as in `NoteWord`.
+   */
   readonly erasure?: Uint32Array;
 }

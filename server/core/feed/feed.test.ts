@@ -73,7 +73,7 @@ const isListed = ({ row }: Booked) =>
   rowKindOf(row) <= RowKind.creditSide || rowKindOf(row) >= RowKind.expiry;
 
 describe('a feed', () => {
-  it('tells all that happened in order, with exact balances, however little it may remember', () => {
+  it('reports all that happened in order, with exact balances, however small its cache', () => {
     const limits = fc.record({
       events: fc.integer({ min: 1, max: 20 }),
       rows: fc.integer({ min: 0, max: 300 }),

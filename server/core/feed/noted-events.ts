@@ -12,8 +12,9 @@ import type { FeedEvent } from './event.ts';
 type Done = (error: EvenkeelError | null, events: readonly FeedEvent[]) => void;
 
 /**
- * Adds the notes of the events' transfers as they are now. A post or void without a note gets that of
- * its pending transfer. The result is null if `done` has been called at once.
+ * Fills in the current notes (remittance data) of the events' transfers. A post or void without a
+ * note gets its pending transfer's note. Returns null if no read was needed and `done` has already
+ * been called.
  */
 export function addNotes(
   gateway: Pick<Gateway, 'readNotes'>,
@@ -41,8 +42,10 @@ export function addNotes(
 }
 
 /**
- * An erasure names no account. So where a reader has only some codes of its ledger, the transfer is
- * looked up through that reader's own gateway. The result is as for `addNotes`.
+ * Drops the note-erasure events of transfers that the reader may not see. An erasure names no
+ * account, so if the reader's scope has only some account codes of the ledger, the transfer is
+ * looked up through `gateway`, which must enforce that scope. Returns null if `done` has already
+ * been called.
  */
 export function dropHiddenErasures(
   gateway: Pick<Gateway, 'lookupTransfers'>,
@@ -52,7 +55,7 @@ export function dropHiddenErasures(
 ): RequestHandle | null {
   const doubtful = events.filter(({ erasure }) => {
     const ledger = erasure?.[NoteWord.ledger];
-    // No grant that names codes has the code 0.
+    // Only a grant for all codes includes code 0.
     return ledger !== undefined && !(scope.has(ledger, 0) && scope.has(ledger, CODE_MAX));
   });
   if (doubtful.length === 0) {
@@ -63,7 +66,8 @@ export function dropHiddenErasures(
   return gateway.lookupTransfers(ids, doubtful.length, (error, rows) => {
     const shown = new Set<string>();
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) shown.add(idKey(rows, at));
-    // Nothing tells the accounts of an archived transfer, and the reader may still have its note.
+    // An archived transfer's accounts are unknown, and the reader may still have its note, so keep
+    // the event.
     const archived = error instanceof ArchivedError ? error.positions : null;
     const hidden = new Set(
       doubtful.filter(({ erasure }, i) => !shown.has(idKey(erasure!, 0)) && !archived?.includes(i)),

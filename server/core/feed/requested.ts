@@ -4,7 +4,7 @@ import { flagsOf, rowKindOf, rowTimestampOf } from '../reads/row.ts';
 import type { Source } from '../reads/source.ts';
 import { concat, u64At } from '../words.ts';
 
-/** Transfers with these flags may book another amount than was requested. */
+/** The flags of transfers whose booked amount may differ from the requested one. */
 const ADJUSTED =
   TransferFlag.postPendingTransfer |
   TransferFlag.voidPendingTransfer |
@@ -12,8 +12,8 @@ const ADJUSTED =
   TransferFlag.balancingCredit;
 
 /**
- * The requested amounts of those rows that booked another one, by row timestamp. For a single
- * crossing only the unit that it started in knows the amount.
+ * Returns the requested amounts of those rows that booked a different amount, by row timestamp. For
+ * a cross-unit transfer outside a chain, only the originating unit knows the requested amount.
  */
 export function requestedAmounts(
   { machine, books }: Source,
@@ -44,8 +44,9 @@ function isAskedHere(row: Uint32Array): boolean {
 }
 
 /**
- * The amount is stored under the timestamp of the transfer's row. If the transfer had a hold, it is
- * under that of the hold's row, which is also the transfer's own timestamp.
+ * Returns the offset in a row of the timestamp under which its requested amount is stored. That is
+ * the row's timestamp, unless the transfer began with a reservation row: then it is the
+ * reservation's, which is also the transfer's own timestamp.
  */
 function keyWordOf(row: Uint32Array): number {
   return hadHold(row) ? TransferWord.timestamp : TransferRowWord.rowTimestamp;

@@ -6,30 +6,31 @@ import { applyEffect } from '../reads/effects.ts';
 import { rowTimestampOf, type Side } from '../reads/row.ts';
 import type { Source } from '../reads/source.ts';
 
-/** A look-up costs as much as this many rows, besides the rows that it reads. */
+/** The fixed cost of looking up an account's past balances, counted in rows read. */
 const LOOK_UP_ROWS = 4;
 
-/** The sides whose accounts live in this unit, so that clients know them. */
+/**
+ * Returns the sides of a transfer row whose accounts are in this unit. For a cross-unit transfer
+ * that is only one.
+ */
 export function sidesOf(row: Uint32Array): readonly Side[] {
   if (clearsDebit(row)) return ['credit'];
   return clearsCredit(row) ? ['debit'] : ['debit', 'credit'];
 }
 
 /**
- * Balances of accounts that a feed has met, as they were after the last row that it passed. They
- * lie in a table of fixed size, where an account's handle gives its place. An account that is not
- * in the table is looked up as of the current row, which is exact too, and costs a walk through up
- * to 64 rows.
+ * A change feed's direct-mapped cache of account balances as of the last row that it passed. On a
+ * miss, the balances at the current row are computed from the account's history, which is equally
+ * exact but reads up to 64 rows.
  */
 export class RunningBalances {
   readonly #source: Source;
   readonly #places: number;
-  /** Each place has the handle + 1 of its account, or 0 if it is free. */
+  /** For each cache slot, the handle + 1 of its account, or 0 if the slot is free. */
   readonly #holders: Uint32Array;
   readonly #balances: Uint32Array;
   /**
-   * Counts the rows read from the books so far, so that the feed knows when to let others have a
-   * turn.
+   * Running total of the rows read for cache misses, by which the feed bounds the work of one call.
    */
   rowsRead = 0;
 
@@ -41,8 +42,9 @@ export class RunningBalances {
   }
 
   /**
-   * The balances of one side after this row, which must follow those passed before. The caller owns
-   * the result.
+   * Advances past `row`, and returns a copy of the balances of its `side` afterwards, or null if
+   * this unit lacks the account. Rows must be passed in order. `resolved` is the pending transfer
+   * that the row posts or voids.
    */
   pass(row: Uint32Array, side: Side, resolved: Uint32Array | null): Uint32Array | null {
     const handle = this.#handleOf(row, side);
@@ -58,7 +60,10 @@ export class RunningBalances {
     return known.slice();
   }
 
-  /** Moves past a row that makes no event. An account that is not in the table stays out. */
+  /**
+   * Advances past a row that produces no event, updating the balances of its `side` only if they
+   * are cached.
+   */
   roll(row: Uint32Array, side: Side, resolved: Uint32Array | null): void {
     const handle = this.#handleOf(row, side);
     if (handle < 0 || this.#holders[handle % this.#places] !== handle + 1) return;

@@ -3,9 +3,9 @@ import type { Scope } from '../access/scope.ts';
 import type { FeedEvent } from './event.ts';
 
 /**
- * Keeps the events that have an account of this unit inside the scope, without record and balances
- * of a side that lies outside. A side in another unit has an event of its own there. Erasures are
- * kept by their ledger, and `dropHiddenErasures` does the rest.
+ * Filters feed events by a reader's access scope. Keeps those with an account of this unit in the
+ * scope, and removes the record and balances of a side outside it. Note erasures are filtered only
+ * by ledger; `dropHiddenErasures` checks their accounts.
  */
 export function scopedEvents(events: readonly FeedEvent[], scope: Scope): readonly FeedEvent[] {
   if (scope.isAll) return events;

@@ -79,7 +79,7 @@ export interface RecordFields {
 }
 
 /**
- * Transfers and accounts have the same fields in the same words, but for the names of ids and
+ * Packs a transfer or account record. Both have the same layout, except for the names of ids and
  * amounts.
  */
 export function packRecord(fields: RecordFields, words = new Uint32Array(RECORD_WORDS), base = 0) {
