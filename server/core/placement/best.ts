@@ -1,6 +1,6 @@
 /**
- * Gives the item with the lowest rank, or undefined if there is none. Ranks are compared number by
- * number, and of equal ones the first wins.
+ * Returns the item with the lowest rank, or undefined if there are no items. Ranks are compared
+ * lexicographically, and the first of equal items wins.
  */
 export function best<Item>(
   items: readonly Item[],

@@ -13,14 +13,21 @@ import type { LayoutRefusal } from './request.ts';
 import type { Revision } from './revision.ts';
 import { countOf } from './risk.ts';
 
-/** Lists the servers outside the first city. With an arbiter there is at most one. */
+/**
+ * Lists the servers outside `city`. If that is the city that an arbiter lets go on alone, there is
+ * at most one.
+ */
 export function farServersOf(topology: Topology, city: string): ServerId[] {
   return topology.servers
     .map(({ id }) => id)
     .filter((id) => zoneOfServer(topology, id)!.city !== city);
 }
 
-/** Decides on a rule that the servers could follow, where there is an arbiter before or after. */
+/**
+ * Decides a change of the commit rule that adds, replaces or removes the arbiter (the tie-breaker
+ * bucket at `url`). An existing arbiter is only marked with its `next` setting, which takes effect
+ * once its records are fenced off.
+ */
 export function withArbiter(situation: Situation, survives: Survives, url?: string): Decision {
   const present = situation.topology.layout?.arbiter;
   const city = url === undefined ? present!.city : firstCity(situation);
@@ -31,7 +38,11 @@ export function withArbiter(situation: Situation, survives: Survives, url?: stri
   return { survives, arbiter: { url: url!, city, generation } };
 }
 
-/** All groups have the waiver of the next generation by now, so a new arbiter gets the one after. */
+/**
+ * Returns the layout change that completes the removal or replacement of an arbiter. All Raft
+ * groups have used generation + 1 to fence off the old arbiter's records, so a new arbiter gets
+ * generation + 2.
+ */
 export function afterLeaving({ city, generation, next }: ArbiterSetting): Revision {
   const { survives, url } = next!;
   return {
@@ -40,7 +51,10 @@ export function afterLeaving({ city, generation, next }: ArbiterSetting): Revisi
   };
 }
 
-/** Names the city that may go on alone, or says why an arbiter could not keep its promise. */
+/**
+ * Returns the city that an arbiter would let go on alone, or a refusal if the topology doesn't suit
+ * an arbiter.
+ */
 function firstCity({ topology, siteOf }: Situation): string | LayoutRefusal {
   const all = topology.servers.map(({ id }) => id);
   const [far, ...others] = all.filter((id) => isRemote(topology, id));

@@ -35,7 +35,7 @@ export function setZone(
   const old = topology.zones.find(({ name }) => name === change.zone);
   if (old === undefined) return unknownZone(topology, change.zone)!;
   const { city = old.city, leaderWeight = old.leaderWeight } = change;
-  // What was committed in two cities would lie in one.
+  // Otherwise what was committed in two cities could end up in one.
   const used = city === old.city ? null : inUse(situation, old.name, 'change its city');
   if (used !== null) return used;
   const zones = topology.zones.map((zone) =>
@@ -58,7 +58,7 @@ export function removeZone(situation: Situation, zone: string): Decision {
   const { topology } = situation;
   const refused = unknownZone(topology, zone) ?? inUse(situation, zone, 'remove the zone');
   if (refused !== null) return refused;
-  // A zone that gets the name later may be elsewhere, so no limit may name it any more.
+  // A later zone of this name may be elsewhere, so remove the name from the units' zone limits.
   const placements = (topology.layout?.placements ?? [])
     .filter(({ zones }) => zones?.includes(zone))
     .map((placement) => ({
@@ -68,6 +68,10 @@ export function removeZone(situation: Situation, zone: string): Decision {
   return { zones: topology.zones.filter(({ name }) => name !== zone), placements };
 }
 
+/**
+ * Decides a change of the commit rule: whether commits must survive the loss of a zone or of a
+ * city, optionally with the arbiter (tie-breaker bucket) at `url`.
+ */
 export function survive(situation: Situation, survives: Survives, url?: string): Decision {
   const { survives: present = 'zone', arbiter } = situation.topology.layout ?? {};
   const aim = arbiter?.next ?? { survives: present, url: arbiter?.url };
@@ -85,7 +89,10 @@ export function survive(situation: Situation, survives: Survives, url?: string):
   );
 }
 
-/** A silent city may be cut off and working on: under the weaker rule both sides could book. */
+/**
+ * Refuses to change the commit rule while no server of some city responds. That city may be
+ * partitioned and still running, and under the weaker rule both sides could book.
+ */
 function silentCity(
   { topology, siteOf, isHeard }: Situation,
   survives: Survives,
@@ -102,8 +109,8 @@ function silentCity(
 }
 
 /**
- * A unit takes up the stricter rule, and gives it up, by an entry that must reach two cities. A unit
- * whose only voter in a city is silent may have nobody there who could take that entry.
+ * Refuses to change the commit rule if some unit has no responding majority that spans two cities.
+ * A unit both adopts and drops the two-city rule by a log entry that must reach two cities.
  */
 function stoppedUnit({ topology, siteOf, isHeard }: Situation): LayoutRefusal | null {
   const stopped = topology.layout?.placements.find(({ servers }) => {

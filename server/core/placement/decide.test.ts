@@ -100,19 +100,19 @@ describe('a change of the layout', () => {
     expect(layoutRequestProblem({ id: 'a', change, isTrial: false })).not.toBeNull();
   });
 
-  it('chooses a keeper in the far city although that is unwell just now', () => {
+  it('chooses a full replica in the far city although that is unhealthy just now', () => {
     const situation = situationOf(topologyOf(['hz1', 'hz2', 'sh1'], 2), [], [3]);
     expect(decide(situation, { change: 'balance' })).toMatchObject({ keepers: [3] });
   });
 
-  it('chooses the first keeper within the limit of the first placed unit', () => {
+  it('chooses the first full replica within the zone limit of the first placed unit', () => {
     const twoCities = topologyOf(['hz1', 'hz2', 'sh1', 'sh2'], 2);
     const { layout } = decided(twoCities, place(1, 'hz1', 'hz2', 'sh2'));
     expect(layout!.keepers).toEqual([4]);
     expect(new Set(layout!.placements[0]!.servers)).toEqual(new Set([1, 2, 4]));
   });
 
-  it('takes a removed zone out of the limits, for another place may get its name', () => {
+  it("takes a removed zone out of the units' limits, because another zone may get its name", () => {
     const added = decided(PLACED, { change: 'addZone', zone: 'gz1', city: 'gz', leaderWeight: 0 });
     const limited = decided(added, place(2, 'gz1', 'hz1', 'sh1', 'sh2'));
     expect(placementOf(decided(limited, { change: 'removeZone', zone: 'gz1' }), 2)).toEqual(

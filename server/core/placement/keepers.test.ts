@@ -34,7 +34,7 @@ describe('nine servers', () => {
     expect(Math.max(...sharesOf(topology))).toBeLessThanOrEqual(0.4);
   });
 
-  it('in two cities do so but for the far one that can be promoted, until that is given up', () => {
+  it('in two cities do so except for the far one that can be promoted, until that is given up', () => {
     const topology = changed(topologyOf(TWO_CITIES, 16), BALANCE);
     expect(topology.layout).toMatchObject({ keepers: [3] });
     expect(sharesOf(topology).filter((share) => share > 0.4)).toEqual([1]);
@@ -42,7 +42,7 @@ describe('nine servers', () => {
   });
 });
 
-describe('keepers', () => {
+describe('full replicas', () => {
   it('stay as they are until an operator names others', () => {
     // Release 0.2.0 gave every placed cluster two keepers.
     const placed = balanced(topologyOf(thrice('hz1', 'sh1', 'bj1')));
@@ -58,7 +58,7 @@ describe('keepers', () => {
     expect(removalRefusal(situationOf(placed), [7, 9])).toBeNull();
   });
 
-  it('are succeeded in the far city if there is one alone', () => {
+  it('are replaced in the far city if there is only one', () => {
     const topology = changed(topologyOf(TWO_CITIES), BALANCE);
     const left = { ...topology, servers: topology.servers.filter(({ id }) => id !== 3) };
     expect(chooseKeepers(left, situationOf(left), 1)).toEqual([6]);

@@ -2,7 +2,10 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { type Topology, zoneOfServer } from '../topology.ts';
 import { best } from './best.ts';
 
-/** Keeps count of how many more units each server should lead. Zones lead by their weights. */
+/**
+ * Tracks how many more units each server should lead. The units are apportioned to zones by leader
+ * weight, and evenly within a zone.
+ */
 export class LeadShares {
   readonly #topology: Topology;
   readonly #left = new Map<ServerId, number>();
@@ -32,7 +35,10 @@ export class LeadShares {
     this.#left.set(server, this.#leftOf(server) - 1);
   }
 
-  /** Takes the one of these servers that lacks most of its share. Of equal ones the first wins. */
+  /**
+   * Assigns one leadership to whichever of `servers` is furthest below its quota, and returns that
+   * server. The first wins a tie.
+   */
   takeAmong(servers: readonly ServerId[]): ServerId {
     const server = best(servers, (id) => [Number(!this.mayLead(id)), -this.#leftOf(id)])!;
     this.take(server);
@@ -48,7 +54,10 @@ export class LeadShares {
   }
 }
 
-/** A keeper applies every unit, which is work enough where its zone has another server. */
+/**
+ * Returns the servers of a zone that should lead units. A full replica (keeper) already applies
+ * every unit, so it is left out if the zone has another server.
+ */
 function leadersIn({ servers, layout }: Topology, zone: string): ServerId[] {
   const there = servers.filter((server) => server.zone === zone).map(({ id }) => id);
   const others = there.filter((id) => layout?.keepers.includes(id) !== true);

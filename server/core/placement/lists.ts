@@ -12,7 +12,7 @@ export function without(some: readonly ServerId[], others: readonly ServerId[]):
   return some.filter((id) => !others.includes(id));
 }
 
-/** The coming server takes the place of the going one. */
+/** Returns the list with `coming` in the position of `going`. */
 export function swapped(list: readonly ServerId[], going: ServerId, coming: ServerId): ServerId[] {
   return list.map((id) => (id === going ? coming : id));
 }

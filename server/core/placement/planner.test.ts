@@ -52,7 +52,7 @@ function carriedOut(
 }
 
 describe('a balanced cluster', () => {
-  it('of nine servers has as many copies on each, and its keepers lead nothing', () => {
+  it('of nine servers has as many replicas on each, and its full replicas lead nothing', () => {
     const topology = balanced(revised(topologyOf(NINE, 12), { keepers: [1, 3] }));
     expect(topology.layout!.keepers).toEqual([1, 3]);
     const lists = listsOf(topology);
@@ -65,7 +65,7 @@ describe('a balanced cluster', () => {
     ).toEqual([0, 2, 0, 3, 2, 0, 3, 2, 0]);
   });
 
-  it('of five rooms commits in the first city, and has a copy in another', () => {
+  it('of five zones commits in the first city, and has a replica in another', () => {
     const lists = listsOf(balanced(topologyOf(FIVE, 6)));
     expect(lists.map((list) => list.toSorted((a, b) => a - b).slice(0, 2))).toEqual(
       new Array(6).fill([1, 2]),
@@ -74,7 +74,7 @@ describe('a balanced cluster', () => {
   });
 
   it.each([3, 5])(
-    'with %i copies keeps a majority without any one city once commits survive one',
+    'with %i replicas keeps a majority without any one city once commits survive one',
     (copies) => {
       const start = decided(balanced(topologyOf([...FIVE, 'hz3']), copies), {
         change: 'survive',
@@ -95,7 +95,7 @@ describe('a balanced cluster', () => {
   });
 });
 
-it('reaches any plan by safe single copies, and then plans nothing more', () => {
+it('reaches any plan by safe moves of single replicas, and then plans nothing more', () => {
   const zones = fc.array(fc.constantFrom(...FIVE, 'hz3'), { maxLength: 7 });
   const copies = fc.constantFrom(3, 5);
   const weight = fc.integer({ min: 0, max: 100 });
@@ -135,7 +135,7 @@ it('reaches any plan by safe single copies, and then plans nothing more', () => 
   );
 });
 
-it('begins no copy to a server that is not well', () => {
+it('begins no move to an unhealthy server', () => {
   const topology = revised(topologyOf(FIVE, 1), { placements: [{ unit: 1, servers: [1, 2, 3] }] });
   const aims = new Map([[1, [1, 2, 4]]]);
   const firstStep = (full: number[]) => nextSteps(situationOf(topology, [], full), aims)[0];
@@ -143,7 +143,7 @@ it('begins no copy to a server that is not well', () => {
   expect(firstStep([])).toEqual({ unit: 1, servers: [1, 2, 4], before: [1, 2, 3] });
 });
 
-it('lets a near server lead in place of a drained first one, wherever it stands in the list', () => {
+it('lets a near server lead in place of a drained first one, wherever it is in the list', () => {
   const placed = revised(topologyOf(THREE, 1), { placements: [{ unit: 1, servers: [1, 3, 2] }] });
   const zones = placed.zones.map((zone) => ({ ...zone, drained: zone.name === 'hz1' }));
   expect([placed, { ...placed, zones }].map((one) => preferredLeader(one, 1))).toEqual([1, 2]);
@@ -171,7 +171,7 @@ it("replaces a server of a unit's first list that was removed before the unit ha
   expect(nextSteps(situation, new Map([[1, [2, 1, 3]]]))[0]?.servers).toEqual([2, 1, 3]);
 });
 
-it('keeps the voters of a list of four in three zones, whatever its aim becomes', () => {
+it('keeps the voters of a list of four in three zones, whatever its target becomes', () => {
   const nine = topologyOf(NINE, 1);
   const siteOf = sitesOf(nine);
   const isSafe = (list: readonly ServerId[]) => outlivesLossOf('zone', votersOfList(list), siteOf);

@@ -13,29 +13,33 @@ import { LeadShares } from './lead-shares.ts';
 import { isSameSet, swapped, withFirst, without } from './lists.ts';
 import { countOf, riskOf } from './risk.ts';
 
-/** Maps units to their ordered lists of servers. */
+/** The ordered list of servers for each unit, with the preferred leader first. */
 export type Lists = Map<number, readonly ServerId[]>;
 
 type Cost = (list: readonly ServerId[]) => number;
 
-/** Any risk outweighs all that `#discomfortOf` can add up to. */
+/**
+ * The weight of risk in a server list's cost. It exceeds the maximum of `#penaltyOf`, so that lower
+ * risk always wins.
+ */
 const RISK = 4;
 
 /**
- * Chooses the servers of units. Only the registry's leader plans, and its log holds the results, so
- * another release may choose otherwise. No copy moves without a gain.
+ * Chooses the servers for each unit's replicas, by greedy local search from the current placement.
+ * No replica moves without a gain. Only the cluster registry's leader plans, and it logs the
+ * results, so the algorithm may differ between releases.
  */
 export class Planner {
   readonly #topology: Topology;
   readonly #siteOf: SiteOf;
   readonly #isAvailable: (server: ServerId) => boolean;
   readonly #survives: Survives;
-  /** Counts the copies that each server has in the plan so far. */
+  /** The number of replicas on each server in the plan so far. */
   readonly #load = new Map<ServerId, number>();
-  /** Each limit to zones has its safest list here, once that was asked for. */
+  /** Cache of `safest`, keyed by the comma-joined zones to which a unit is limited. */
   readonly #safest = new Map<string, readonly ServerId[]>();
 
-  /** Among servers that would do equally well, the available ones get new copies. */
+  /** Among equally good servers, those that pass `isAvailable` get new replicas. */
   constructor(topology: Topology, siteOf: SiteOf, isAvailable: (server: ServerId) => boolean) {
     this.#topology = topology;
     this.#siteOf = siteOf;
@@ -45,13 +49,14 @@ export class Planner {
   }
 
   /**
-   * Gives every unit the list with which copies and leaders are spread evenly. Spare units come into
-   * use in order, so each counts as smaller than all before it, and none of those moves for its sake.
+   * Returns a server list for every unit, such that replicas and leaders are spread evenly. Spare
+   * (nearly empty) units fill up in order, so each is placed after all earlier units, and none of
+   * those moves for its sake.
    */
   balanced(): Lists {
     const { units: count, spareUnits = 0 } = this.#topology;
     const all = Array.from({ length: count }, (_, i) => i + 1);
-    // A single unit beside spare ones has no equal to be evened out with.
+    // A single regular unit among spare ones has no equal to be balanced against.
     const units =
       spareUnits > 0 && count - spareUnits === 1 ? [] : all.slice(0, count - spareUnits);
     const unequal = all.slice(units.length);
@@ -68,7 +73,10 @@ export class Planner {
     return lists;
   }
 
-  /** Puts a unit that is not counted yet on the emptiest servers, as far as that costs nothing. */
+  /**
+   * Places a unit that is not yet counted in `#load` on the emptiest servers, as far as that
+   * doesn't raise `cost`.
+   */
   #outOfTheWay(unit: number, cost: Cost): readonly ServerId[] {
     const shares = new LeadShares(this.#topology);
     const kept = this.#kept(unit);
@@ -87,8 +95,8 @@ export class Planner {
   }
 
   /**
-   * Gives the list that the unit must get because of removed servers, its limit to zones, the number
-   * of copies or the commit rule. That is the list it has, or is to get, if nothing is wrong with it.
+   * Returns the server list that a unit must get because of removed servers, its zone limit, the
+   * number of replicas or the commit rule. If nothing is wrong, that is its current target list.
    */
   mended(unit: number): readonly ServerId[] {
     const placement = placementOf(this.#topology, unit);
@@ -105,14 +113,17 @@ export class Planner {
     return withFirst(list, shares.takeAmong(list));
   }
 
-  /** Puts those servers first that should lead by the zones' weights. No copy moves. */
+  /**
+   * Reorders each unit's server list so that the preferred leaders follow the zones' weights. No
+   * replica moves.
+   */
   reordered(): Lists {
     const units = (this.#topology.layout?.placements ?? []).map(({ unit }) => unit);
     const leaders = this.#leaders(units, (unit) => this.#aim(unit));
     return new Map(units.map((unit) => [unit, withFirst(this.#aim(unit), leaders.get(unit)!)]));
   }
 
-  /** The unit's limit to zones allows no list with less risk than this one has. */
+  /** Returns a server list with the lowest risk that the unit's zone limit allows. */
   safest(unit: number): readonly ServerId[] {
     const limit = placementOf(this.#topology, unit)?.zones?.join() ?? '';
     const cost: Cost = (list) => this.#riskOf(list);
@@ -122,7 +133,10 @@ export class Planner {
     return list;
   }
 
-  /** A leader stays if its share allows, else one that has a copy takes over, else any other. */
+  /**
+   * Chooses a leader for each unit. The current one stays if its quota allows; otherwise a server
+   * that has a replica takes over, or else any other.
+   */
   #leaders(
     units: readonly number[],
     among: (unit: number) => readonly ServerId[],
@@ -139,7 +153,7 @@ export class Planner {
       (unit: number) => among(unit).filter((id) => id === present(unit) && shares.mayLead(id)),
       among,
     ];
-    // Units with few servers to choose from must not find them all taken.
+    // Units with few candidate servers choose first, or they could find all quotas used up.
     const sizes = [...new Set(units.map((unit) => among(unit).length))].sort((a, b) => a - b);
     for (const size of sizes) {
       for (const choice of choices) {
@@ -152,7 +166,10 @@ export class Planner {
     return leaders;
   }
 
-  /** The first `fixed` servers of `start` stay. */
+  /**
+   * Shrinks or fills `start` to the unit's number of replicas, lowers its cost by swaps, and
+   * updates `#load`. The first `fixed` servers stay.
+   */
   #replan(unit: number, start: readonly ServerId[], cost: Cost, fixed: number) {
     this.#count(this.#aim(unit), -1);
     let list = start;
@@ -190,7 +207,10 @@ export class Planner {
     }
   }
 
-  /** Moves copies from fuller servers to emptier ones where that costs nothing. */
+  /**
+   * Moves at most one replica per unit from a fuller server to an emptier one, if that doesn't
+   * raise the cost. Returns whether any moved.
+   */
   #evenOut(lists: Lists, cost: Cost): boolean {
     let hasMoved = false;
     for (const [unit, list] of lists) {
@@ -223,7 +243,10 @@ export class Planner {
     ];
   }
 
-  /** A copy should outlive the leader's city, and a majority be near enough for quick commits. */
+  /**
+   * Returns a server list's secondary cost: 2 if all replicas are in one city, plus 1 if commits
+   * need only zones but the leader's city has no majority, which slows them.
+   */
   #discomfortOf(list: readonly ServerId[]): number {
     const city = this.#siteOf(list[0]!)?.city;
     const near = list.filter((id) => this.#siteOf(id)?.city === city).length;
@@ -242,13 +265,19 @@ export class Planner {
       .map(({ id }) => id);
   }
 
-  /** With too few servers a unit has fewer copies, but never four. */
+  /**
+   * Returns the unit's number of replicas. With too few allowed servers it has fewer than
+   * configured, but never 4, which would tolerate no more failures than 3.
+   */
   #sizeOf(unit: number): number {
     const size = Math.min(this.#topology.copies ?? REPLICAS_BY_DEFAULT, this.#allowed(unit).length);
     return size === 4 ? 3 : size;
   }
 
-  /** The list is empty for a unit on all servers: any of them can be chosen without a move. */
+  /**
+   * Returns the unit's target servers. Empty for a unit that is on all servers, where any can be
+   * chosen without a move.
+   */
   #aim(unit: number): readonly ServerId[] {
     const placement = placementOf(this.#topology, unit);
     return placement === undefined ? [] : aimOf(placement);
@@ -278,7 +307,7 @@ interface Swap {
   readonly next: readonly ServerId[];
 }
 
-/** The unit has these servers once all is done that was decided for it. */
+/** Returns the servers that a unit will have once all its planned moves are done. */
 export function aimOf({ servers, goal }: Placement): readonly ServerId[] {
   return goal ?? servers;
 }

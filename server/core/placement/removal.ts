@@ -7,8 +7,9 @@ import type { LayoutRefusal } from './request.ts';
 import { canCommit, countOf } from './risk.ts';
 
 /**
- * Says why the layout can't do without these servers, or null. A removed server may be switched off
- * at once, so each unit must commit without it until its copy is made anew.
+ * Returns why the placement of units forbids removing the servers `ids`, or null. A removed server
+ * may be switched off at once, so each unit must be able to commit without it until its replica is
+ * rebuilt.
  */
 export function removalRefusal(
   situation: Situation,
@@ -45,9 +46,12 @@ export function removalRefusal(
   );
 }
 
-/** While a copy moves, either list may be the one that votes. */
+/**
+ * Returns the sets of servers that may be a unit's Raft voters. While a replica moves, that may be
+ * the old list or the new one.
+ */
 export function voterSetsOfPlacement({ servers, before }: Placement): (readonly ServerId[])[] {
-  // A unit that was on all servers had voters of its own choice.
+  // A unit that was on all servers chose its voters itself, so `before` doesn't name them.
   const hadList = before !== undefined && before.length <= servers.length + 1;
   return (hadList ? [servers, before] : [servers]).map(votersOfList);
 }

@@ -3,7 +3,7 @@ import { ARBITER_URL_CHARS_MAX, CITY_CHARS_MAX, LEADER_WEIGHT_MAX, ZONES_MAX } f
 import { type Survives, ZONE_NAME } from '../topology.ts';
 import { KEEPERS_MAX } from './keepers.ts';
 
-/** An operator's change of the zones, of where units live, or of what commits rest on. */
+/** An operator's change of the zones, the placement of units, or the commit rule. */
 export type LayoutChange =
   | {
       readonly change: 'addZone';
@@ -24,21 +24,24 @@ export type LayoutChange =
       readonly from: ServerId;
       readonly to: ServerId;
     }
-  /** An empty list lifts the unit's limit. */
+  /** Confines a unit's replicas to `zones`. An empty list lifts the limit. */
   | { readonly change: 'placeUnit'; readonly unit: number; readonly zones: readonly string[] }
   | { readonly change: 'balance'; readonly copies?: number }
   | { readonly change: 'setKeepers'; readonly keepers: readonly ServerId[] }
   | { readonly change: 'survive'; readonly survives: Survives; readonly arbiter?: string };
 
 export interface LayoutRequest {
-  /** Messages between servers may come twice and late: a change must be made once all the same. */
+  /**
+   * Idempotency key: messages between servers may be duplicated or delayed, but a change must be
+   * made only once.
+   */
   readonly id: string;
   readonly change: LayoutChange;
-  /** A trial is answered as the change would be, and changes nothing. */
+  /** A dry run: answered as the change would be, but changes nothing. */
   readonly isTrial: boolean;
 }
 
-/** Says why a change is refused: `code` is stable, and `message` says what to do. */
+/** Why a layout change is refused: `code` is stable, and `message` says what to do. */
 export interface LayoutRefusal {
   readonly code:
     | 'zone_unknown'
@@ -65,7 +68,7 @@ export interface LayoutRefusal {
   readonly message: string;
 }
 
-/** A unit goes from one list of servers to another. `from` is empty if it was on all servers. */
+/** A unit's move from one list of servers to another. `from` is empty if it was on all servers. */
 export interface PlannedMove {
   readonly unit: number;
   readonly from: readonly ServerId[];
@@ -81,7 +84,10 @@ export type LayoutAnswer = { readonly refusal: LayoutRefusal } | { readonly plan
 
 const ID_CHARS_MAX = 64;
 
-/** Says why this is no valid request, or null. The sender may be of another release. */
+/**
+ * Returns why a layout request is malformed, or null. The sender may run another release, so its
+ * types are not trusted.
+ */
 export function layoutRequestProblem({ id, change, isTrial }: LayoutRequest): string | null {
   const hasId = typeof id === 'string' && id.length <= ID_CHARS_MAX;
   return hasId && typeof isTrial === 'boolean' ? layoutChangeProblem(change) : 'it has no id';
@@ -120,7 +126,10 @@ export function layoutChangeProblem(change: LayoutChange): string | null {
   }
 }
 
-/** A name with no scheme, port or user of its own can't lead a server to another endpoint. */
+/**
+ * The allowed form of an arbiter's bucket URL. It excludes hosts, ports and users, so that it can't
+ * direct a server to another endpoint.
+ */
 const ARBITER_URL = /^s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](?:\/\w[\w.=-]*)*$/;
 
 export function arbiterProblem(url: unknown): string | null {

@@ -3,19 +3,20 @@ import type { ArbiterSetting, Layout, Placement, Survives, Topology, Zone } from
 import { isSameOrder, isSameSet } from './lists.ts';
 
 /**
- * An entry of the registry's log about the layout. It holds results, which every replica takes as
- * they are: only the leader decides, and never while an earlier entry about the cluster is on its way.
+ * An entry of the cluster registry's log that changes the layout; absent fields stay as they are.
+ * It holds results, which replicas apply unchecked: only the leader decides, and never while an
+ * earlier change of the cluster is in flight.
  */
 export interface Revision {
-  /** An operator's request has this id. What the leader does by itself has none. */
+  /** The id of the operator's request. Absent for changes that the leader makes by itself. */
   readonly request?: string;
   readonly zones?: readonly Zone[];
   readonly copies?: number;
   readonly survives?: Survives;
-  /** Null drops the arbiter. */
+  /** The new setting of the arbiter (tie-breaker bucket). Null removes the arbiter. */
   readonly arbiter?: ArbiterSetting | null;
   readonly keepers?: readonly ServerId[];
-  /** Each of these replaces the placement of its unit. */
+  /** New placements, each replacing that of its unit. Other units keep theirs. */
   readonly placements?: readonly Placement[];
 }
 
@@ -44,7 +45,10 @@ export function revised(topology: Topology, revision: Revision): Topology {
   };
 }
 
-/** A new order counts at once. Other servers become the goal, which is reached copy by copy. */
+/**
+ * Returns the placement with `list` as its target. A mere reordering takes effect at once. A
+ * different set of servers becomes the `goal`, which is reached one replica at a time.
+ */
 export function aimedAt(placement: Placement, list: readonly ServerId[]): Placement {
   const { goal: _, ...rest } = placement;
   return isSameSet(list, placement.servers) ? { ...rest, servers: list } : { ...rest, goal: list };
@@ -55,7 +59,7 @@ export function afterMove(placement: Placement): Placement {
   return rest;
 }
 
-/** True if the unit neither moves nor is to move. */
+/** Whether the unit has no move in progress or planned. */
 export function isAtRest({ before, goal }: Placement): boolean {
   return before === undefined && goal === undefined;
 }

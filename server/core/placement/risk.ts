@@ -6,13 +6,16 @@ import {
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Site, SiteOf, Survives } from '../topology.ts';
 
-/** Each kind of risk outweighs all that the lesser kinds can add up to in a list of five. */
+/**
+ * The weight of the risk that losing a zone stops a unit. With up to 5 replicas, each kind of risk
+ * outweighs all lesser kinds together.
+ */
 const ZONE_LOSS = 10_000;
 const CITY_LOSS = 100;
 
 /**
- * Weighs what a unit on these servers has to fear; less is better. Worst is a zone whose loss would
- * stop the unit, then such a city if commits are to survive one, then two copies in one zone.
+ * Scores the failure risk of a unit on these servers; lower is better. Worst is a zone whose loss
+ * would stop the unit, then such a city if commits must survive one, then two replicas in one zone.
  */
 export function riskOf(servers: readonly ServerId[], siteOf: SiteOf, survives: Survives): number {
   const zones = countsBy('zone', servers, siteOf);
@@ -21,7 +24,7 @@ export function riskOf(servers: readonly ServerId[], siteOf: SiteOf, survives: S
   return ZONE_LOSS * excessOf(zones) + CITY_LOSS * cityLoss + crowding;
 }
 
-/** True if these servers keep a majority without any one zone, or city. */
+/** Whether these servers keep a majority after the loss of any one zone, or any one city. */
 export function outlivesLossOf(
   lost: keyof Site,
   servers: readonly ServerId[],
@@ -30,12 +33,12 @@ export function outlivesLossOf(
   return excessOf(countsBy(lost, servers, siteOf)) === 0;
 }
 
-/** Counts the zones, or cities, in which these servers stand. */
+/** Counts the distinct zones, or cities, of these servers. */
 export function countOf(what: keyof Site, servers: readonly ServerId[], siteOf: SiteOf): number {
   return countsBy(what, servers, siteOf).length;
 }
 
-/** True if the voters could commit with only the answering ones of them. */
+/** Whether the responding voters alone could commit, under the commit rule `survives`. */
 export function canCommit(
   voters: readonly ServerId[],
   isAnswering: (server: ServerId) => boolean,
@@ -66,7 +69,10 @@ function countsBy(what: keyof Site, servers: readonly ServerId[], siteOf: SiteOf
   return counts;
 }
 
-/** The largest group has this many servers more than could be lost. */
+/**
+ * Returns by how many servers the largest of these groups exceeds the number that a majority can
+ * lose, or 0.
+ */
 function excessOf(counts: readonly number[]): number {
   const all = counts.reduce((sum, count) => sum + count, 0);
   return Math.max(0, Math.max(0, ...counts) - Math.floor((all - 1) / 2));

@@ -8,8 +8,8 @@ import { aimedAt, isAimedAt } from './revision.ts';
 import { riskOf } from './risk.ts';
 
 /**
- * The placements that change now, on the way to `aims`: each by one copy at most, and so that one
- * copy at a time goes out of a server and into one.
+ * Returns the placements to change now, on the way to the server lists in `targets`. Each gains at
+ * most one replica, and each server sends and receives at most one replica at a time.
  */
 export function nextSteps(situation: Situation, aims: Lists): Placement[] {
   const { placements } = situation.topology.layout!;
@@ -35,9 +35,10 @@ function stepOf(
   const { topology, isHeard, isAvailable } = situation;
   const { servers, before = servers } = placement;
   const waiting = isAimedAt(placement, aim) ? placement : aimedAt(placement, aim);
-  // A move is given up if its server was removed, or if the unit is no longer to get there.
+  // A move is abandoned if its destination is unavailable and no longer in the target list.
   const isGivenUp = without(servers, before).some((id) => !aim.includes(id) && !isAvailable(id));
-  // A unit's first list may name a server that was removed before it had caught up, and never will.
+  // A unit's first list may name a server that was removed before it had caught up, and so never
+  // will.
   const isFirstList = without(servers, before).length === 0;
   const lostOne = servers.some((id) => !isMember(topology, id) && (isFirstList || !isHeard(id)));
   if (placement.before !== undefined && !isGivenUp && !lostOne) return waiting;
@@ -54,7 +55,10 @@ function stepOf(
   return isBusy || !traffic.into.every(isAvailable) ? waiting : step;
 }
 
-/** Takes the safest single step towards the aim, so that no list on the way is worse than the ends. */
+/**
+ * Returns the server list after the safest single step towards `target`, so that no intermediate
+ * list is riskier than the two ends.
+ */
 function nextList(
   { topology, siteOf, isAvailable }: Situation,
   servers: readonly ServerId[],
@@ -63,7 +67,8 @@ function nextList(
   const coming = without(aim, servers);
   const going = without(servers, aim);
   if (coming.length === 0) return aim;
-  // A list of four may have no safe swap left when its aim changes, so it may take its fifth first.
+  // A list of 4 may have no safe swap left when its target changes, so it may add its fifth server
+  // first.
   const mayGrow = going.length === 0 || (servers.length === 4 && aim.length > 4);
   const steps = coming.flatMap((to) => [
     ...going.map((from) => ({ from, to, list: swapped(servers, from, to) })),
@@ -76,13 +81,14 @@ function nextList(
     Number(isAvailable(from)),
     Number(!isAvailable(to)),
   ])!;
-  // The fourth server of a list has no vote, so it must keep its place until the fifth is there.
+  // The fourth server of a list has no vote, so it must keep its position until there is a fifth.
   return list.length !== 4 && list.includes(aim[0]!) ? withFirst(list, aim[0]!) : list;
 }
 
 /**
- * A copy leaves the server that gives it up, and its rows leave the one that leads. No rows flow to a
- * silent server, which may never return, so such a move does not hold up the leader's other units.
+ * Returns the servers that a replica's move occupies. `into` receives the data. `outOf` is the
+ * leader, which sends it, and the server that gives up its replica. Nothing flows to a silent
+ * server, which may never return, so such a move doesn't block the leader's other units.
  */
 function trafficOf({ servers, before = servers }: Placement, isHeard: Situation['isHeard']) {
   const into = without(servers, before);

@@ -29,14 +29,14 @@ function othersLater(units: TwoUnits): TwoUnits {
   return units.book(9n, {}, 2).book(9n, {}, 3);
 }
 
-it('has programs send again from the oldest crossing that is still open', () => {
+it('has clients resend from the oldest crossing that is still open', () => {
   const logged = othersLater(new TwoUnits().book(1n).book(2n, { credit: BANK }));
   const { resendFrom, units } = findCut(survivorOf(logged));
   expect(units[0]).toMatchObject({ openCrossings: 1, timestamp: logged.timeOf(2n) });
   expect(resendFrom).toBe(logged.timeOf(1n));
 });
 
-it('keeps entries that are not known to be committed, and has programs send again from before them', () => {
+it('keeps entries that are not known to be committed, and has clients resend from before them', () => {
   const logged = othersLater(new TwoUnits().book(1n, { credit: BANK }).book(5n, { credit: BANK }));
   const { resendFrom, units } = findCut(survivorOf(logged, 1));
   expect(units[0]).toMatchObject({ entriesCutOff: 0, timestamp: logged.timeOf(5n) });

@@ -20,44 +20,65 @@ import { EvenkeelError } from '../error.ts';
 import { notAllUnits, type StoppedUnit, type Survivor } from './survivor.ts';
 import { hasEveryCommit } from './two-cities.ts';
 
-/** An error names this many faults at most. */
+/** Maximum number of inconsistencies listed in a `books_beyond_cut` error. */
 const FAULTS_NAMED = 5;
 
-/** What one unit keeps of its log. */
+/** The prefix of one unit's Raft log that a disaster promotion keeps. */
 export interface UnitCut {
   readonly unit: number;
-  /** The last entry that is kept. */
+  /** The index of the last log entry that is kept. */
   readonly index: number;
   /** The last timestamp that is kept, in ns. */
   readonly timestamp: bigint;
-  /** Kept entries are known to be committed up to this timestamp. The lost city may have replaced later ones. */
+  /**
+   * The timestamp up to which the kept entries are known to be committed. The lost servers may have
+   * overwritten later entries.
+   */
   readonly committedThrough: bigint;
-  /** So many later entries are in the log, and rest on something that is lost. */
+  /**
+   * The number of log entries after `index`, which are dropped because they depend on something
+   * that is lost.
+   */
   readonly entriesCutOff: number;
-  /** The successor finishes these. */
+  /**
+   * The number of cross-unit transfers still in flight at `index`. The successor cluster finishes
+   * them.
+   */
   readonly openCrossings: number;
 }
 
+/**
+ * The consistent state of all units from which a promoted server starts a new cluster, and what may
+ * be lost.
+ */
 export interface Cut {
   readonly units: readonly UnitCut[];
   /**
-   * All that was answered with an earlier timestamp is kept, in ns. Imports bear timestamps of their
-   * own, and are not covered.
+   * The timestamp (ns) from which clients must resend: everything acknowledged with an earlier one
+   * is kept. Imports have timestamps of their own, and are not covered.
    */
   readonly resendFrom: bigint;
-  /** By the commit rule that this server knows of, it has all that was ever acknowledged. */
+  /**
+   * Whether the commit rule, as far as this server knows it, guarantees that it has every
+   * acknowledged write.
+   */
   readonly isLossless: boolean;
-  /** Accounts have these ledgers, and the registry lacks them: they must be added again. */
+  /**
+   * Ledgers that have accounts but are missing from the cluster registry. They must be added again.
+   */
   readonly missingLedgers: readonly number[];
-  /** These spread accounts lack a part in some unit: they must be created again. */
+  /**
+   * Ids of spread (sharded) accounts whose part is missing in some unit. They must be created
+   * again.
+   */
   readonly partialAccounts: readonly bigint[];
 }
 
 /**
- * Brings the survivor's machines to the latest state that the cluster could have had, and says what
- * that keeps. Entries that are not known to be committed count too, since under `survive city` they
- * may have been acknowledged. Throws `books_beyond_cut` if there is no such state, because some
- * books are further than the other units' logs.
+ * Replays the surviving server's logs into its state machines, up to the latest consistent cut
+ * across all units, and returns that cut. Entries that are not known to be committed are included,
+ * because under `survive city` they may have been acknowledged. Throws `books_beyond_cut` if there
+ * is no such cut, because some unit's stored state is ahead of the other units' logs.
  */
 export function findCut(survivor: Survivor): Cut {
   const { self, units, registry, topology } = survivor;
@@ -69,7 +90,7 @@ export function findCut(survivor: Survivor): Cut {
     for (const [i, unit] of units.entries()) {
       while (applyIfSafe(unit, replay)) {
         isMoving = true;
-        // A deposed leader's entries may bear later timestamps than those that replaced them.
+        // A deposed leader's entries may have later timestamps than those that replaced them.
         if (unit.machine.index === unit.commit) certain[i] = certaintyOf(unit.machine);
       }
     }
@@ -118,8 +139,9 @@ function certaintyOf(machine: Machine): { readonly through: bigint; readonly bef
 }
 
 /**
- * The earliest timestamp of anything that may have been answered after this state: a later event of
- * the unit, or a crossing that is still open, which may yet end otherwise than it did.
+ * Returns the earliest timestamp of anything that may have been acknowledged after this state: a
+ * later event of the unit, or a cross-unit transfer that is still open, and may now end differently
+ * than it did.
  */
 function firstUncertain(machine: Machine): bigint {
   let first = machine.lastTimestamp + 1n;
@@ -129,7 +151,7 @@ function firstUncertain(machine: Machine): bigint {
       kind === CrossingKind.account
         ? ((words[record + AccountWord.codeAndFlags]! >>> 16) & AccountFlag.imported) !== 0
         : isImported(words, record);
-    // Nobody is answered for an expiry, and its record is that of the old pending transfer.
+    // No client is answered for an expiry, and its record is that of the old pending transfer.
     if (kind === CrossingKind.expiry || isImport) return;
     const timestamp = readU64(words, record + TransferWord.timestamp);
     if (timestamp < first) first = timestamp;
@@ -137,7 +159,11 @@ function firstUncertain(machine: Machine): bigint {
   return first;
 }
 
-/** Checks the cut by other means than it was found by, and gives the ledgers that have accounts. */
+/**
+ * Verifies the chosen state independently, by the sequences of cross-unit transfers and a trial
+ * balance, and returns the ledgers that have accounts. Throws `books_beyond_cut` if it is
+ * inconsistent.
+ */
 function checkedLedgers(self: number, machines: readonly Machine[]): number[] {
   let faults = brokenChannels(machines).map(
     ({ homeUnit, farUnit, sequence, fault }) =>

@@ -18,7 +18,10 @@ const TOPOLOGY: Topology = {
   units: 3,
 };
 
-/** The server has a crossing's decision and not its opening, so that only a round lets a fold go. */
+/**
+ * A server that has a cross-unit transfer's decision but not its opening, so that only a completed
+ * round of commit-index queries releases a write batch.
+ */
 class FarServer {
   readonly hold: WriteBackHold;
   readonly units = new TwoUnits();
@@ -74,7 +77,7 @@ class FarServer {
   }
 }
 
-describe('a fold of the far server', () => {
+describe('a write batch of the far server', () => {
   it('waits for a round that begins after it, and until the log has what the leaders had committed', () => {
     const far = new FarServer();
     far.run(HOLD_IDLE_ROUND_MS);
@@ -87,7 +90,7 @@ describe('a fold of the far server', () => {
     expect(far.isWrittenBack).toBe(true);
   });
 
-  it('goes on without a round only once the machines fit together, however long it waits', () => {
+  it('is released without a round only once the state machines are consistent, however long it waits', () => {
     const far = new FarServer();
     far.writeBatch();
     far.run(10 * HOLD_STALL_MS);
@@ -97,7 +100,7 @@ describe('a fold of the far server', () => {
     expect([far.hold.view.state, far.isWrittenBack]).toEqual(['promotable', true]);
   });
 
-  it('gives way to memory, and the server is not promotable until a later round has ended', () => {
+  it('is released under memory pressure, and the server is not promotable until a later round has ended', () => {
     const far = new FarServer({ bytes: 1, stallMs: 100 });
     far.writeBatch();
     far.run(95);
@@ -119,7 +122,7 @@ describe('the loss that the far server shows', () => {
     expect(far.hold.view).toEqual({ state: 'promotable', lossMs: 3_005 });
   });
 
-  it('includes the time in which the process stood still', () => {
+  it('includes the time in which the process was paused', () => {
     const far = new FarServer();
     far.nowMs += 3_000;
     expect(far.hold.view).toEqual({ state: 'promotable', lossMs: 3_005 });

@@ -14,64 +14,89 @@ import type { WriteBackGate } from '../unit/applied-state.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 import { hasEveryCommit } from './two-cities.ts';
 
-/** Whether this server could be promoted if all others were lost now. */
+/**
+ * Whether this server could be promoted to a cluster of its own if all other servers were lost now.
+ */
 export type Promotability =
   /**
-   * About the last `lossMs` of acknowledged writes would be lost. It is null if this process has not
-   * heard from the leaders of all units yet.
+   * `lossMs` estimates the span of the latest acknowledged writes that would be lost. It is null if
+   * this process has not yet heard from the leaders of all units.
    */
   | { readonly state: 'promotable'; readonly lossMs: number | null }
-  /** `near`: the server's city leads units, so its books are not held back. */
+  /**
+   * Why the server can't be promoted. `near`: its city leads units, so it doesn't hold back its
+   * write-backs.
+   */
   | { readonly state: 'near' | 'not_all_units' | 'catching_up' | 'log_damaged' };
 
 export interface HoldOptions {
   readonly self: ServerId;
-  /** Both lists change in place. The groups are the registry's and those of the units. */
+  /** This server's units. The list is mutated in place. */
   readonly units: readonly LedgerUnit[];
+  /** The Raft groups of the registry and of the units. The list is mutated in place. */
   readonly groups: readonly Group[];
   readonly topology: () => Topology;
   readonly siteOf: SiteOf;
   readonly arbiter: () => ArbiterView | null;
   readonly nowMs: () => number;
-  /** Gives the time up to which no peer has written to its log since then (PeerViews). */
+  /**
+   * Returns the time up to which no peer is known to have written to its log since `sinceMs` (see
+   * PeerViews).
+   */
   readonly stillUntilMs: (sinceMs: number) => number;
-  /** A fold of so many bytes goes on once no round has ended for this long. */
+  /**
+   * Overrides the memory limit: a unit with `bytes` of dirty state is written back anyway if it
+   * leads, or if no round of commit-index queries has completed for `stallMs`.
+   */
   readonly limits?: { readonly bytes: number; readonly stallMs: number } | undefined;
 }
 
 const LIMITS = { bytes: DIRTY_BYTES_SLOW, stallMs: HOLD_STALL_MS };
 
+/**
+ * One round of asking every Raft group's leader for its commit index, and waiting until the local
+ * log reaches it.
+ */
 interface Round {
   readonly number: number;
   readonly beganMs: number;
-  /** Each group's leader has committed up to here; null until it has said so. */
+  /**
+   * The commit index that each group's leader reported, or null until it has. A group is removed
+   * once the local log has reached that index.
+   */
   readonly commits: Map<Group, number | null>;
-  /** Each unit had applied this much when the round began. */
+  /** Each unit's applied index when the round began. */
   readonly applied: readonly number[];
   hasFailed: boolean;
 }
 
 interface HeldWriteBatch {
-  /** The first round that begins after the fold was taken has this number. */
+  /**
+   * The number of the first round to begin after the batch was taken. Its completion releases the
+   * batch.
+   */
   readonly round: number;
   readonly commit: () => void;
 }
 
 /**
- * Keeps the books of a far server behind a cut, so that it can be promoted at any moment.
+ * Delays write-backs to SQLite on a server in the remote city, so that its stored state is never
+ * ahead of a consistent cut of its logs. That lets it be promoted at any moment, although stored
+ * state can't be rewound.
  *
- * A fold is taken as on any server, and then waits for a round that begins later. In a round the
- * server asks the leader of every group how far it has committed, and waits until its own log holds
- * that much. Whatever an entry rests on was committed before the entry was proposed, so by then the
- * logs have all that the fold rests on. Clients never wait for the far books.
+ * A write batch is taken as on any server, and then waits for a *round* that begins later. In a
+ * round the server asks every Raft group's leader for its commit index, and waits until its own log
+ * reaches that. Whatever an entry depends on was committed before the entry was proposed, so by
+ * then the logs have all that the batch depends on. Clients never wait for this.
  *
- * While no round ends, as without a quorum, folds go on whenever the machines fit together as they
- * are. Time alone never lets a fold go. Memory does, and so does a copy of books that is installed;
- * the server is then not promotable until the next whole round. formal/cut.pml models the hold.
+ * While no round completes, as without a quorum, batches are released whenever the state machines
+ * are consistent with each other. Time alone never releases one. Memory pressure does, and so does
+ * installing a snapshot; the server is then not promotable until the next complete round.
+ * formal/cut.pml models this.
  */
 export class WriteBackHold implements WriteBackGate {
   readonly #options: HoldOptions;
-  /** The map is by unit, and a unit has one fold at a time. */
+  /** The write batches that wait, by unit. A unit has at most one. */
   readonly #held = new Map<number, HeldWriteBatch>();
   #place: {
     readonly topology: Topology;
@@ -82,9 +107,14 @@ export class WriteBackHold implements WriteBackGate {
   #rounds = 0;
   #beganMs = Number.NEGATIVE_INFINITY;
   #whole: (Round & { readonly tookMs: number }) | null = null;
-  /** The last round ended at this time, or the hold began. */
+  /**
+   * The time at which the last round of commit-index queries completed, or at which holding began.
+   */
   #progressMs: number;
-  /** Books have gone on unheld, and a round of this number makes up for it; 0 if none is needed. */
+  /**
+   * The number of the round (of commit-index queries) that must complete before the server is
+   * promotable again, after a write-back bypassed the hold. 0 if none is needed.
+   */
   #neededRound = 1;
   #fitDueMs = 0;
 
@@ -107,21 +137,24 @@ export class WriteBackHold implements WriteBackGate {
       return { state: 'promotable', lossMs: 0 };
     }
     if (this.#whole === null) return { state: 'promotable', lossMs: null };
-    // While rounds follow each other, the length of one bounds how far the logs lag.
+    // While rounds run back to back, the duration of one bounds how far the logs lag.
     const { beganMs, tookMs } = this.#whole;
     const ageMs = nowMs() - this.#options.stillUntilMs(beganMs);
-    // A process that stood still has begun no round that could stall.
+    // A process that was paused has begun no round that could stall.
     const overdueMs = tookMs + HOLD_ROUND_MS_PER_UNIT * groups.length + 2 * HOLD_IDLE_ROUND_MS;
     const lossMs = this.#isStalled(nowMs()) || ageMs >= overdueMs ? ageMs : tookMs;
     return { state: 'promotable', lossMs: Math.ceil(lossMs) };
   }
 
-  /** True while a round is under way or wanted, which must not wait for a heartbeat. */
+  /**
+   * Whether `step` should be called soon, without waiting for a heartbeat: a round of commit-index
+   * queries is in flight, or a write batch waits for one.
+   */
   get needsSteps(): boolean {
     return this.#round !== null || this.#held.size > 0;
   }
 
-  /** True if a fold of the unit waits here. */
+  /** Whether a write batch of the unit is being held back. */
   holds(unit: number): boolean {
     return this.#held.has(unit);
   }
@@ -136,7 +169,10 @@ export class WriteBackHold implements WriteBackGate {
     this.#release(unit);
   }
 
-  /** Call this every step, before the groups' ticks. */
+  /**
+   * Starts and completes rounds of commit-index queries, and releases write batches. Call it in
+   * every event-loop iteration, before the Raft groups tick.
+   */
   step(nowMs: number): void {
     if (!this.#isHolding) {
       this.#round = null;
@@ -156,7 +192,7 @@ export class WriteBackHold implements WriteBackGate {
     const hasWaitedEnough = nowMs - this.#progressMs >= stallMs;
     for (const unit of this.#held.keys()) {
       const { machine, leads } = this.#options.units[unit - 1]!;
-      // A follower that stops applying for a while holds up no client, but a leader would.
+      // A follower that stops applying for a while delays no client, but a leader would.
       if (machine.dirtyBytes >= bytes && (leads || hasWaitedEnough)) {
         this.bypass(unit);
       }
@@ -164,8 +200,8 @@ export class WriteBackHold implements WriteBackGate {
   }
 
   /**
-   * Lets all folds go if the machines are a cut themselves, which needs no other server. The result
-   * is true if any went.
+   * Releases all held write batches if the units' state machines already form a consistent cut,
+   * which needs no other server. Returns whether any was released.
    */
   releaseIfFitting(): boolean {
     if (!this.#isHolding || (this.#held.size === 0 && this.#neededRound === 0)) return false;
@@ -203,7 +239,7 @@ export class WriteBackHold implements WriteBackGate {
     const isWhole = this.#whole?.number === this.#rounds;
     const pauseMs = HOLD_ROUND_MS_PER_UNIT * this.#options.units.length;
     if (isWhole && this.#held.size > 0) return this.#beganMs + pauseMs;
-    // The leaders would give the same answers again as long as no log grows.
+    // The leaders would report the same indexes again as long as no log grows.
     const isAnswered = isWhole && this.#neededRound === 0;
     const knownMs = isAnswered ? this.#options.stillUntilMs(this.#beganMs) : this.#beganMs;
     const lastMs = Math.min(knownMs, this.#beganMs + HOLD_STILL_ROUND_MS);

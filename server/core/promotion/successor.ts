@@ -7,8 +7,9 @@ import { type Topology, zoneOfServer } from '../topology.ts';
 import type { StoppedUnit, Survivor } from './survivor.ts';
 
 /**
- * Takes the last commit of a unit's books, which brings them to the machine's index and one further.
- * That entry is in no log: it stands for the change to a single member, and has a term of its own.
+ * Returns the write batch that stores a unit's state for the promoted cluster, at one index past
+ * its last applied entry. That extra entry is in no log: it stands for the membership change to
+ * `self` alone, in a new term.
  */
 export function successorWriteBatch(self: ServerId, { machine, books }: StoppedUnit): WriteBatch {
   machine.skip(machine.index + 1, machine.term + 1);
@@ -17,8 +18,8 @@ export function successorWriteBatch(self: ServerId, { machine, books }: StoppedU
 }
 
 /**
- * The successor has the survivor alone, under its former id. The ids of all other servers are never
- * used again.
+ * Returns the topology of the cluster that a promotion founds: only the surviving server, under its
+ * old id. The ids of all other servers are never reused.
  */
 export function successorTopology({ self, topology }: Survivor): Topology {
   const { name, city } = zoneOfServer(topology, self)!;
@@ -35,9 +36,10 @@ export function successorTopology({ self, topology }: Survivor): Topology {
 }
 
 /**
- * The only entry with which the successor's registry begins. Ledgers, grants and four eyes stay.
- * Requests that waited for a second person were about the former cluster, and are dropped. So is a
- * horizon whose seal a unit has lost, for the successor will seal that epoch with other rows.
+ * Returns the first entry of the promoted cluster's registry log. Ledgers, grants and four-eyes
+ * approval carry over. Requests that wait for approval were about the predecessor, and are dropped.
+ * So is an archive horizon whose epoch seal (balance snapshot) some unit has lost, because the
+ * successor will seal that epoch with different rows.
  */
 export function successionEntry(survivor: Survivor, former: Former): RegistryEntry {
   const { access, formers, horizon, feeds } = survivor.registry;

@@ -1,13 +1,5 @@
 /**
- * This folder lets one server go on as the whole cluster after all others are lost with their city.
- * The promoted cluster starts from a state in which the former one could have been: each unit keeps
- * a prefix of its log, chosen so that no kept entry rests on a lost one. Nothing is repaired. Open
- * crossings, chains, pending transfers and epochs then go on by the usual rules.
- *
- * Books can't be rewound, so while the cluster runs, a server in the far city keeps its books behind
- * any such cut (hold.ts). A promotion works on the files of the stopped server: it loads them (this
- * file), finds the cut (cut.ts), and writes the beginning of a new cluster (successor.ts). All three
- * need nothing but `Log` and `Books`, so the simulator promotes with the same code as the command.
+ * Loads the files of a stopped server, as the first step of its disaster promotion. See README.md.
  */
 import { decodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import { type Entry, EntryKind, type Membership, type ServerId } from '../../../consensus/types.ts';
@@ -29,15 +21,20 @@ const READ_BYTES = 1 << 20;
 const RESIDENT_TRANSFERS_MAX = 1 << 16;
 const RESTORE = "promote another server that holds all units, or run 'evenkeel restore'";
 
-/** A replica of a stopped server. Its machine starts at the books, and entries are applied in memory. */
+/**
+ * One unit's replica, loaded from a stopped server's files. Its state machine starts from the
+ * SQLite books, and log entries are applied only in memory.
+ */
 export class StoppedUnit {
   readonly unit: number;
   readonly books: Books;
   readonly log: UnitLog;
   readonly machine: Machine;
-  /** The entries up to here are known to be committed. Later ones may be, too. */
+  /**
+   * The log index up to which entries are known to be committed. Later ones may be committed too.
+   */
   readonly commit: number;
-  /** The membership at `commit`, and each later one. */
+  /** The Raft membership at the commit index, followed by each later one in the log. */
   readonly memberships: readonly Membership[];
   readonly #unpacker: EntryUnpacker;
   #ahead: Entry[] = [];
@@ -57,7 +54,7 @@ export class StoppedUnit {
     this.memberships = membershipsFrom(this.log, this.commit);
   }
 
-  /** The entry after the machine's last one; null at the end of the log. */
+  /** The next log entry to apply, or null at the end of the log. */
   get next(): Entry | null {
     const [from, end] = [this.machine.index + 1, this.log.lastIndex() + 1];
     if (this.#ahead.length === 0 && from < end) {
@@ -66,12 +63,18 @@ export class StoppedUnit {
     return this.#ahead.at(-1) ?? null;
   }
 
-  /** The words of a command. They are valid until the next call, of any unit of the server. */
+  /**
+   * Unpacks a command entry's payload. The result is valid until the next call on any unit of the
+   * server, because they share a buffer.
+   */
   wordsOf({ payload }: Entry): Uint32Array {
     return this.#unpacker.wordsOf(payload);
   }
 
-  /** Applies `next`, which must be there. The results are null unless it is a command. */
+  /**
+   * Applies the entry `next`, which must exist. Returns its results, or null if it is not a
+   * command.
+   */
   applyNext(): ReturnType<typeof applyToMachine> | null {
     const entry = this.next!;
     this.#ahead.pop();
@@ -83,21 +86,25 @@ export class StoppedUnit {
   }
 }
 
+/** The state of a stopped server that is to be promoted to a cluster of its own. */
 export interface Survivor {
   readonly self: ServerId;
-  /** The registry keeps its whole log, for none of its entries rests on a unit. */
+  /**
+   * The cluster registry after its whole log. None of that log is dropped, because no registry
+   * entry depends on a unit.
+   */
   readonly registry: RegistryState;
   readonly topology: Topology;
-  /** As `StoppedUnit.memberships`. */
+  /** The registry's Raft membership at its commit index, followed by each later one in the log. */
   readonly registryMemberships: readonly Membership[];
-  /** The units ascend from 1. */
+  /** All units in order: unit n is at index n - 1. */
   readonly units: readonly StoppedUnit[];
 }
 
 /**
- * Loads what a stopped server has. Nothing is written, provided that `log` is never flushed.
- * `booksOf` gives null for a unit without books. Throws `log_damaged` and `not_all_units`, and what a
- * server throws at its start if log and books don't fit.
+ * Loads a stopped server's registry and units for a disaster promotion. Writes nothing, provided
+ * that `log` is never flushed. `booksOf` returns null for a unit without SQLite books. Throws
+ * `log_damaged`, `not_all_units`, and the errors of a server's start if log and books don't match.
  */
 export function loadSurvivor(
   self: ServerId,

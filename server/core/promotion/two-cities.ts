@@ -3,12 +3,13 @@ import type { Membership, ServerId } from '../../../consensus/types.ts';
 import type { SiteOf, Topology } from '../topology.ts';
 
 /**
- * True if no commit can have been made without this server. All of these memberships must ask for two
- * cities, and all other servers must stand in a single one: a second server beside this one could
+ * Whether no commit can have been made without this server. All `memberships` must require two
+ * cities, and all other servers must be in a single city: a second server in this one's city could
  * have acknowledged in its place.
  *
- * With an arbiter only its records can tell (arbiter/claim.ts). After one was dropped, a group whose
- * waiver lags behind the others' may have gone on alone meanwhile.
+ * False with an arbiter (tie-breaker), where only its records can decide (arbiter/claim.ts). Also
+ * false if the groups' waiver numbers differ: after an arbiter was removed, a lagging group may
+ * have gone on alone.
  */
 export function hasEveryCommit(
   self: ServerId,

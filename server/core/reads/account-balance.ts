@@ -6,21 +6,28 @@ import { archivedPage } from './archived.ts';
 import { packPage } from './page.ts';
 import type { Source } from './source.ts';
 
-/** The request has the account's id, a u64 timestamp (0 means now) and two zero words. */
+/**
+ * Size in u32 words of a balance query: the account's id, a u64 timestamp (0 means now) and 2 zero
+ * words.
+ */
 export const BALANCE_QUERY_WORDS = 8;
 export const BalanceQueryWord = { accountId: 0, timestamp: 4 } as const;
 
 /**
- * The answer has the balances and then these words. It is empty if there was no such account at
- * that time, and the header of an archived page if the balances are archived.
+ * Size in u32 words of a balance result, laid out as in `BalanceWord`. The result is instead empty
+ * if the account didn't exist at that time, and an archived page's header if the balances are
+ * archived.
  */
 export const BALANCE_WORDS = BALANCES_WORDS + 4;
 export const BalanceWord = {
   balances: 0,
   ledger: BALANCES_WORDS,
-  /** This is 1 if nothing can be booked any more that would change the answer. */
+  /** 1 if no later booking can change the result, else 0. */
   final: BALANCES_WORDS + 1,
-  /** The present has the account's flags of `TAKES_NO_DEBITS`. The last word is zero. */
+  /**
+   * In a query for now, the account's flags among `TAKES_NO_DEBITS`; otherwise 0. One zero word
+   * follows.
+   */
   flags: BALANCES_WORDS + 2,
 } as const;
 
@@ -44,7 +51,7 @@ export function accountBalance(source: Source, query: Uint32Array): Uint32Array 
   const history = new AccountHistory(source, accountId, handle);
   if (!history.hasBalancesAt(timestamp)) return packPage(archivedPage(machine.horizon!));
   answer.set(history.balancesAt(timestamp));
-  // Row timestamps ascend strictly in the order of booking, even those of imported transfers.
+  // Row timestamps ascend strictly in booking order, even for imported transfers.
   answer[BalanceWord.final] = timestamp <= machine.lastRowTimestamp ? 1 : 0;
   return answer;
 }

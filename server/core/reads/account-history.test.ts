@@ -10,7 +10,7 @@ import { accountIdOf, fourOf } from './testing/query.ts';
 const handles = fc.nat({ max: ACCOUNTS - 1 });
 
 describe('the history of an account', () => {
-  it('gives its rows of all legs between any bounds, from books and memory, each once', () => {
+  it('returns its rows of all kinds between any bounds, from books and memory, each once', () => {
     fc.assert(
       fc.property(
         models(60),
@@ -34,7 +34,7 @@ describe('the history of an account', () => {
     );
   });
 
-  it('tells the balances after any of its rows, and between them', () => {
+  it('returns the balances after any of its rows, and between them', () => {
     fc.assert(
       fc.property(models(90), handles, (unit, handle) => {
         const history = new AccountHistory(unit, accountIdOf(handle), handle);

@@ -16,15 +16,15 @@ import { rowTimestampOf, sideOfAccount, withPendingState } from './row.ts';
 import { type Source, TIMESTAMP_MAX } from './source.ts';
 
 /**
- * This many rows are taken from memory at once if the oldest come first, because the way to them
- * leads through all newer ones.
+ * Minimum number of rows to read ahead from memory when listing oldest first, because reaching them
+ * means walking through all newer rows.
  */
 const MEMORY_ROWS = 2_048;
 
 /**
- * All rows of one account at the applied index: the older ones are in the books, the newer ones in
- * memory. An instance serves a single call. A busy account may have 200,000 rows in memory, so no
- * more of them are copied than a call asks for.
+ * Reads one account's transfer rows and past balances at the applied index, from both the SQLite
+ * books (older rows) and memory (newer rows). An instance serves a single request. A busy account
+ * may have 200,000 rows in memory, so only those that are needed are copied.
  */
 export class AccountHistory {
   readonly #source: Source;
@@ -32,20 +32,23 @@ export class AccountHistory {
   readonly #handle: number;
   readonly #pendings: PendingRows;
   /**
-   * The row timestamp of the unit's first row in memory. For a moment the books may hold some of
-   * the same rows.
+   * The timestamp of the unit's oldest row that is not yet written back. Rows from then on are read
+   * only from memory, because SQLite may briefly hold them too.
    */
   readonly #memoryFrom: bigint;
   #newestInBooks: bigint | null = null;
   /**
-   * Roughly counts the rows that the books have read: a walk passes up to HISTORY_EVERY rows that
-   * it does not return.
+   * Approximate number of rows read from SQLite. A read counts as at least HISTORY_EVERY, because
+   * it may pass that many rows that it doesn't return.
    */
   rowsRead = 0;
-  /** Rows up to `end` that were taken from memory and not asked for yet, oldest first. */
+  /**
+   * Read-ahead buffer: rows up to the timestamp `to` that were read from memory but not returned
+   * yet, oldest first.
+   */
   #ahead: { rows: Uint32Array[]; to: bigint } | null = null;
 
-  /** `handle` belongs to the account, which must exist. */
+  /** The account must exist, and `handle` is its index in the state machine. */
   constructor(source: Source, accountId: Uint32Array, handle: number) {
     this.#source = source;
     this.#accountId = accountId;
@@ -55,22 +58,31 @@ export class AccountHistory {
     this.#memoryFrom = oldest === undefined ? TIMESTAMP_MAX + 1n : rowTimestampOf(oldest);
   }
 
-  /** The account's record, with its balances. */
+  /** Returns the account's record, with its balances. */
   record(): Uint32Array {
     return this.#presentRecord();
   }
 
-  /** The rows of the blocks that stand on the account, in any order. No history is read for them. */
+  /**
+   * Returns the rows of the blocks (freezes) in force on the account, in any order, without reading
+   * its history.
+   */
   blocks(): Uint32Array[] {
     return this.#source.machine.blocksOf(this.#handle);
   }
 
-  /** Returns the page as it may be given out. It was read from that row timestamp on. */
+  /**
+   * A hook for subclasses to shorten a page before it is returned. The page was read from the row
+   * timestamp `_from` on.
+   */
   endPage(page: UnitPage, _from: bigint, _reversed: boolean): UnitPage {
     return page;
   }
 
-  /** Up to `limit` rows of all legs with row timestamps within these bounds, both included. */
+  /**
+   * Returns up to `limit` of the account's rows, of all row kinds, with row timestamps from `from`
+   * to `to` inclusive.
+   */
   rows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {
     if (reversed) {
       const rows = this.#newestInMemory(from, to, limit);
@@ -81,8 +93,9 @@ export class AccountHistory {
   }
 
   /**
-   * Tells which rows with this code may be missing from that time on. Balances need all rows, and no
-   * rule keeps those before them.
+   * Returns the archived range if the account's rows with `code` (null for any) may be incomplete
+   * between `from` and `to`, else null. `withBalances` needs all rows, so it ignores the rules by
+   * which archiving keeps some.
    */
   gap(from: bigint, to: bigint, code: number | null, withBalances: boolean): Gap | null {
     const { machine } = this.#source;
@@ -94,12 +107,14 @@ export class AccountHistory {
     return created > gap.row || created > to || latest < from || latest === 0n ? null : gap;
   }
 
-  /** False if the balances of this time are archived. */
+  /** Whether the balances at this time can be computed. False if the rows needed are archived. */
   hasBalancesAt(timestamp: bigint): boolean {
     return this.gap(timestamp + 1n, timestamp, null, true) === null;
   }
 
-  /** The balances after all rows up to this time, for which `hasBalancesAt` must be true. */
+  /**
+   * Returns the balances after all rows up to this time, for which `hasBalancesAt` must be true.
+   */
   balancesAt(timestamp: bigint): Uint32Array {
     const { machine } = this.#source;
     const horizonRow = machine.horizon?.row ?? 0n;
@@ -119,7 +134,7 @@ export class AccountHistory {
     const balances = start === null ? new Uint32Array(BALANCES_WORDS) : start.balances.slice();
     const from = start === null ? 0n : start.rowTimestamp + 1n;
     const rows = this.#fromBooks(from, timestamp, false, HISTORY_EVERY);
-    // Another thread may have put a base in force meanwhile, and the rows would then have gaps.
+    // Another thread may have archived rows meanwhile, and the rows read would then have gaps.
     const isBehind = horizonRow > 0n && from <= horizonRow;
     if (
       isBehind &&
@@ -136,12 +151,15 @@ export class AccountHistory {
     return balances;
   }
 
-  /** Reads in one go what rolling over these rows will ask for. */
+  /**
+   * Prefetches in one read the pending transfers that `roll` or `rollBack` will need for these
+   * rows.
+   */
   prepare(rows: readonly Uint32Array[]): void {
     this.#pendings.add(rows);
   }
 
-  /** Turns the balances before these rows, oldest first, into those after them. */
+  /** Applies these rows, oldest first, to `balances` in place. */
   roll(balances: Uint32Array, rows: readonly Uint32Array[]): void {
     this.#pendings.add(rows);
     for (const row of rows) {
@@ -149,7 +167,7 @@ export class AccountHistory {
     }
   }
 
-  /** Turns the balances after these rows, newest first, into those before them. */
+  /** Undoes these rows, newest first, on `balances` in place. */
   rollBack(balances: Uint32Array, rows: readonly Uint32Array[]): void {
     this.#pendings.add(rows);
     for (const row of rows) {
@@ -163,7 +181,10 @@ export class AccountHistory {
     return record;
   }
 
-  /** The current balances without the effect of all rows after this time, which are in memory. */
+  /**
+   * Returns the current balances with all rows after this time undone. Those rows must all be in
+   * memory.
+   */
   #undoneTo(timestamp: bigint): Uint32Array {
     const { machine } = this.#source;
     const from = AccountWord.debitsPending;
@@ -177,7 +198,7 @@ export class AccountHistory {
     return balances;
   }
 
-  /** The pending transfer that the row posts or voids; null for other rows. */
+  /** Returns the pending transfer that the row at `at` posts or voids, or null for other rows. */
   protected resolvedBy(words: Uint32Array, at: number): Uint32Array | null {
     const row = words.slice(at, at + TRANSFER_ROW_WORDS);
     this.#pendings.add([row]);

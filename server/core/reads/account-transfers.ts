@@ -11,12 +11,13 @@ import type { Source } from './source.ts';
 const WITH_BALANCES = FilterBit.balances | FilterBit.part;
 
 /**
- * A page of an account's transfers: the page header, the account's record, and rows, each with the
- * account's balances after it (BALANCES_WORDS) if asked for. The result is empty if there is no
+ * Returns a packed page of an account's transfers: the page header, the account's record, and the
+ * rows, each followed by the balances after it (BALANCES_WORDS) if requested. Empty if there is no
  * such account.
  *
- * For a part of a spread account all rows of all legs are given, and before them the balances
- * before the oldest one unless these are archived, because the sum over the parts needs each of them.
+ * For one unit's part of a spread (sharded) account, it returns the rows of all kinds, preceded by
+ * the balances before the oldest unless those are archived. The gateway needs all that to sum the
+ * parts.
  */
 export function accountTransfers(source: Source, filter: Uint32Array): Uint32Array {
   const accountId = filter.slice(FilterWord.accountId, FilterWord.accountId + 4);
@@ -25,7 +26,10 @@ export function accountTransfers(source: Source, filter: Uint32Array): Uint32Arr
   return pageOf(new AccountHistory(source, accountId, handle), filter);
 }
 
-/** The result is that of `accountTransfers` for an account that exists. */
+/**
+ * Returns a packed page of an existing account's transfers: the page header, the account's record,
+ * and the rows. See `accountTransfers`.
+ */
 export function pageOf(history: AccountHistory, filter: Uint32Array): Uint32Array {
   const { from, to } = boundsOf(filter);
   const gap = hasBit(filter, FilterBit.blocks)
@@ -76,7 +80,10 @@ function blockRows(history: AccountHistory): Pick<AccountHistory, 'rows'> {
   };
 }
 
-/** If there is no row, the balances did not change up to `to`. */
+/**
+ * Returns the balances before `row`, which is followed by the balances after it. Without a row they
+ * didn't change in the range, so those at `to` are returned.
+ */
 function balancesBefore(
   history: AccountHistory,
   row: Uint32Array | undefined,
@@ -88,12 +95,17 @@ function balancesBefore(
   return balances;
 }
 
-/** The balances after each row of a run. They are found once, and then carried from row to row. */
+/**
+ * Computes the running balances for a page's rows: looked up once, then carried from row to row.
+ */
 class PageBalances {
   readonly #history: AccountHistory;
   readonly #reversed: boolean;
   #balances: Uint32Array | null = null;
-  /** When reading newest first, this is the row whose effect the balances still contain. */
+  /**
+   * When reading newest first, the previous row, whose effect is yet to be undone. At most one
+   * element.
+   */
   #last: Uint32Array[] = [];
 
   constructor(history: AccountHistory, reversed: boolean) {
@@ -102,7 +114,8 @@ class PageBalances {
   }
 
   /**
-   * Adds the balances after it to each row. The rows must directly follow those of the last call.
+   * Returns copies of the rows, each followed by the balances after it. The rows must directly
+   * follow those of the last call.
    */
   addTo(rows: readonly Uint32Array[]): Uint32Array[] {
     const [first] = rows;

@@ -1,6 +1,7 @@
 /**
- * Reads go by the machine's horizon (ledger/horizon.ts), and never by what a replica's books still
- * happen to hold. A read that needs an archived row fails with `archived`.
+ * The error `archived`: a read needs a row from before the archive horizon. Reads go by the
+ * replicated horizon (ledger/horizon.ts), never by which rows a replica has not deleted yet, so all
+ * replicas agree.
  */
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
@@ -11,9 +12,9 @@ import type { UnitPage } from './page.ts';
 import type { MachineReads } from './source.ts';
 
 export class ArchivedError extends EvenkeelError {
-  /** A read that begins after this time (ns) would work. */
+  /** The time (ns) up to which transfers are archived. A read that begins after it would work. */
   readonly horizon: bigint;
-  /** A look-up has the places of the archived ids in its request here. */
+  /** For a look-up, the indexes in the request of the ids that are archived. Otherwise empty. */
   readonly positions: readonly number[];
 
   constructor(horizon: bigint, positions: readonly number[] = []) {
@@ -28,13 +29,19 @@ export class ArchivedError extends EvenkeelError {
   }
 }
 
-/** Rows of some kind may be missing up to `row`. Callers hear of `time`, which holds for all units. */
+/**
+ * An archived range: rows may be missing up to the unit's row timestamp `row`. `time` is the bound
+ * reported to clients, which is valid for all units.
+ */
 export interface Gap {
   readonly row: bigint;
   readonly time: bigint;
 }
 
-/** Gives the gap in the rows of this account with this code. Null stands for any. */
+/**
+ * Returns the archived range for the rows of this account with this code, or null if none are
+ * missing. A null `accountId` or `code` means any.
+ */
 export function gapOf(
   horizon: Horizon | null,
   accountId: Uint32Array | null,
@@ -55,8 +62,9 @@ export function archivedPage({ time }: Gap): UnitPage {
 }
 
 /**
- * Reads a page of the filter's range from the time that `read` is given. Newest first, the page ends
- * at the gap and leads on, so that the next one fails.
+ * Reads a page of the filter's time range that avoids archived rows; `read` gets the start time.
+ * Oldest first, a range that reaches into `gap` yields an archived page. Newest first, the page
+ * ends at the gap and reports `more`, so that only the next page fails.
  */
 export function pageAfterGap(
   gap: Gap | null,

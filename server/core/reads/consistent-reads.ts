@@ -1,6 +1,6 @@
 /**
- * A unit's part of consistent reads. gateway/consistent-read.ts describes the whole. There are four
- * requests, and each is answered like any read, once the leader is confirmed.
+ * A unit's side of reads that are consistent across units; gateway/consistent-read.ts describes the
+ * protocol. Each of its 4 requests is answered like any read, once the leader is confirmed.
  */
 import { OpenRowWord, RowKind, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
@@ -19,49 +19,71 @@ import type { Source } from './source.ts';
 import { type Position, positionOf, UnitView } from './unit-view.ts';
 import { ViewedHistory } from './viewed-history.ts';
 
-/** Requests and answers begin with these words. Those that a step does not use are 0. */
+/**
+ * Size in u32 words of the header that begins each request and response of a consistent read. Words
+ * that a step doesn't use are 0.
+ */
 export const HEAD_WORDS = 8;
 export const HeadWord = {
-  /** A request has a ConsistentStep here, and an answer a StepOutcome. */
+  /** A ConsistentStep in a request, and a StepOutcome in a response. */
   what: 0,
-  /** This is the index (u64) of an entry of the unit's log. */
+  /** An index (u64) in the unit's Raft log. */
   index: 1,
-  /** These two are a Position. The timestamp is a u64. */
+  /** The timestamp (u64) of the unit's newest row. With `accountCount` it forms a UnitPosition. */
   lastRowTimestamp: 3,
   accountCount: 5,
-  /** A `mark` tells for how many ms it is to be kept. */
+  /**
+   * In a `mark` request, for how many ms the unit is to keep its journal of cross-unit transfers.
+   */
   keepMs: 6,
-  /** A `read` tells the RequestKind of its query, and the length of the runs before that. */
+  /** In a `read` request, the RequestKind of its query. */
   kind: 6,
+  /**
+   * In a `read` request, the length in words of the packed `SequenceRuns` between the header and
+   * the query.
+   */
   runsWords: 7,
 } as const;
 
 export const ConsistentStep = {
   /**
-   * Account ids follow. The outcome is `again` if an open crossing touches one of them, or if one
-   * has changed since the request's position. The answer has the unit's position.
+   * Validates an optimistic read. Account ids follow the header. The outcome is `again` if one of
+   * these accounts has an open cross-unit transfer, or has changed since the request's position.
+   * The response has the unit's current position.
    */
   check: 1,
-  /** The unit is to note what it does about crossings from now on. The answer has its index. */
+  /**
+   * Makes the unit journal its cross-unit transfers from now on. The response has its applied
+   * index.
+   */
   mark: 2,
-  /** The head of the answer is followed by the CrossingReport since the request's index. */
+  /**
+   * Requests a CrossingReport of the unit's cross-unit transfers since the request's log index. It
+   * follows the response's header.
+   */
   report: 3,
   /**
-   * Runs and a query follow. The query is answered as of the index, with the crossings of the runs
-   * counted as decided. If the index is 0, it is answered as of the position.
+   * Runs a query as of the request's log index, or as of its position if the index is 0. After the
+   * header come the cross-unit transfers that count as decided (packed `SequenceRuns`), and then
+   * the query.
    */
   read: 4,
 } as const;
 
 export const StepOutcome = {
   done: 0,
-  /** The read must begin again, or go another way. */
+  /** The consistent read must start over, or use another method. */
   again: 1,
-  /** The unit has yet to book a crossing that is decided: the same request will do later. */
+  /**
+   * The unit has yet to book a cross-unit transfer that is already decided. The same request will
+   * succeed later.
+   */
   notYet: 2,
 } as const;
 
-/** Nothing has changed since this position. */
+/**
+ * The highest possible position, so that a check for changes since this position never finds any.
+ */
 export const ANY_POSITION: Position = {
   lastRowTimestamp: 2n ** 64n - 1n,
   accountCount: 2 ** 32 - 1,
@@ -83,7 +105,7 @@ export function positionIn(head: Uint32Array): Position {
   };
 }
 
-/** Says why a peer's request can't be served, or null. */
+/** Returns why a peer's consistent-read request is malformed, or null. */
 export function stepProblem(words: Uint32Array): string | null {
   if (words.length < HEAD_WORDS) return 'no step of a consistent read';
   switch (words[HeadWord.what]) {
@@ -110,13 +132,20 @@ function idsProblem({ length }: Uint32Array): string | null {
 
 type WholeSource = Source & { readonly machine: Machine };
 
+/** Serves one unit's steps of reads that are consistent across units. */
 export class ConsistentReads {
   readonly journal = new CrossingJournal();
-  /** Statements come in a request for each account, all with the same cut. */
+  /**
+   * Cache of the last view built, because a request for statements sends one read per account, all
+   * as of the same consistent cut.
+   */
   #last: { readonly index: number; readonly runs: Uint32Array; readonly view: UnitView } | null =
     null;
 
-  /** `words` must have passed stepProblem. */
+  /**
+   * Serves one step of a consistent read, and returns the packed response. `words` must have passed
+   * `stepProblem`.
+   */
   answer(source: WholeSource, words: Uint32Array, nowMs: number): Uint32Array {
     const { machine } = source;
     const index = safeIntegerAt(words, HeadWord.index);
@@ -158,7 +187,10 @@ export class ConsistentReads {
     return rows === null ? headOf(StepOutcome.again) : concat([headOf(StepOutcome.done), ...rows]);
   }
 
-  /** Returns null while one of the decided crossings is still open. */
+  /**
+   * Returns the view of the unit as of the log index, in which the cross-unit transfers in `runs`
+   * count as decided. Returns null while one of these is still open here.
+   */
   #viewAt(machine: Machine, index: number, runs: Uint32Array): UnitView | null {
     const last = this.#last;
     const isSame = last?.index === index && last.runs.length === runs.length;
@@ -199,8 +231,9 @@ function areQuiet(machine: Machine, ids: Uint32Array, since: Position): boolean 
 }
 
 /**
- * The parts of the result, joined, have the form of the plain read's answer. It is null if the
- * accounts have too many rows that are newer than the view.
+ * Runs a query against a past view of the unit. Returns chunks that, concatenated, have the form of
+ * an ordinary read's response, or null if the accounts have too many rows that are newer than the
+ * view.
  */
 function readInView(
   source: Source,

@@ -43,7 +43,7 @@ it('keeps what follows each mark until its time is over, and nothing without one
   expect(covered()).toEqual([]);
 });
 
-it('knows nothing of a machine that was loaded from copied books', () => {
+it('knows nothing of a machine that was loaded from a snapshot', () => {
   const { machine, journal, apply } = journalled();
   journal.mark(machine, 100);
   apply(2);
@@ -52,7 +52,7 @@ it('knows nothing of a machine that was loaded from copied books', () => {
   expect([1, 5].map((index) => journal.covers(loaded, index))).toEqual([false, true]);
 });
 
-it('drops its oldest notes when it is full', () => {
+it('drops its oldest records when it is full', () => {
   const { machine, journal, apply, covered } = journalled();
   journal.mark(machine, 100);
   apply(JOURNAL_BYTES_MAX / 1_024 + 3);

@@ -17,17 +17,22 @@ import type { CrossingReport } from './crossing-report.ts';
 import { Runs } from './runs.ts';
 import { type Position, positionOf } from './unit-view.ts';
 
-/** A completed crossing is kept as its OPEN row, followed by the far unit's status. */
+/**
+ * Size in words of a completed cross-unit transfer in the journal: its OPEN row, followed by the
+ * deciding unit's status.
+ */
 const COMPLETED_WORDS = OPEN_ROW_WORDS + 1;
-/** An item of a `complete` has the status after its sequence. */
+/** Offset of the status in an item of a `complete` sub-batch, after the u64 sequence number. */
 const STATUS_WORD = 2;
-/** A step counts as this large without its rows. */
+/** Estimated memory of one journal record, excluding its rows. */
 const STEP_BYTES = 1_024;
 
-/** One applied entry. */
+/** What one applied log entry did about cross-unit transfers (crossings). */
 interface Step {
   readonly index: number;
-  /** No mark before this entry is kept beyond this time. */
+  /**
+   * When this record may be dropped: the latest deadline of the reads that began before this entry.
+   */
   readonly untilMs: number;
   readonly before: Position;
   readonly sequencesBefore: ReadonlyMap<number, number>;
@@ -36,22 +41,28 @@ interface Step {
 }
 
 /**
- * Notes what each entry does about crossings, for as long as a consistent read wants to know. It
- * is in one replica's memory alone, and does nothing while no read has set a mark. A read that
- * finds its mark gone begins again.
+ * Records what each applied log entry does about cross-unit transfers (crossings), so that a
+ * consistent read can be answered as of an earlier index. It is only in one replica's memory, and
+ * is idle unless a read has called `mark`. A read whose records were dropped starts over.
  */
 export class CrossingJournal {
   #steps: Step[] = [];
   #bytes = 0;
-  /** The steps are those of this machine; null: nothing is noted. */
+  /** The state machine whose entries are being recorded, or null while the journal is idle. */
   #machine: Machine | null = null;
-  /** There is a step for every command after this index. */
+  /** The log index after which every command has a record. */
   #afterIndex = 0;
   #untilMs = 0;
-  /** The entry that is being applied asks for these crossings, which the unit had not taken. */
+  /**
+   * The other units' transfers that the entry being applied asks this unit to decide, and that it
+   * had not handled before.
+   */
   #asked = new Runs();
 
-  /** Notes all entries after the machine's present one, and keeps them until that time. */
+  /**
+   * Starts recording all entries after the machine's current index, and keeps the records until
+   * `untilMs`.
+   */
   mark(machine: Machine, untilMs: number): void {
     if (this.#machine !== machine) {
       this.#clear();
@@ -61,14 +72,17 @@ export class CrossingJournal {
     this.#untilMs = Math.max(this.#untilMs, untilMs);
   }
 
-  /** Drops what no mark needs any more. */
+  /** Drops the records whose deadline has passed. */
   tick(nowMs: number): void {
     if (this.#machine === null) return;
     if (nowMs > this.#untilMs) this.#clear();
     else this.#dropWhile(({ untilMs }) => nowMs > untilMs);
   }
 
-  /** Call this right before the machine applies the payload, and `applied` right after. */
+  /**
+   * Records an entry. Call it right before the machine applies `payload`, and `applied` right
+   * after.
+   */
   applying(machine: Machine, index: number, payload: Uint32Array): void {
     if (this.#machine !== machine) return;
     const { subBatches } = readEntry(payload);
@@ -88,7 +102,7 @@ export class CrossingJournal {
   applied(machine: Machine): void {
     if (this.#machine !== machine) return;
     const { taken, index } = this.#steps.at(-1)!;
-    // An entry may ask for the same crossing twice.
+    // An entry may ask to decide the same crossing twice.
     const runs = this.#asked.all().sort((a, b) => a.unit - b.unit || a.first - b.first);
     let [lastUnit, next] = [0, 0];
     for (const { unit, first, count } of runs) {
@@ -100,12 +114,14 @@ export class CrossingJournal {
     if (this.#bytes > JOURNAL_BYTES_MAX) this.#dropWhile(() => this.#bytes > JOURNAL_BYTES_MAX);
   }
 
-  /** True if all that the machine did after this index is noted. */
+  /** Whether the journal has a record of every command that the machine applied after `index`. */
   covers(machine: Machine, index: number): boolean {
     return this.#machine === machine && index >= this.#afterIndex && index <= machine.index;
   }
 
-  /** The index must be covered, here and in the methods below. */
+  /**
+   * Summarizes the unit's cross-unit transfers since `markIndex`, for which `covers` must be true.
+   */
   report(machine: Machine, markIndex: number): CrossingReport {
     const steps = this.#stepsAfter(markIndex);
     const report = {
@@ -137,12 +153,18 @@ export class CrossingJournal {
     return report;
   }
 
-  /** Tells where the machine stood after the entry of this index. */
+  /**
+   * Returns the machine's position (newest row and number of accounts) after the entry at `index`,
+   * for which `covers` must be true.
+   */
   positionAt(machine: Machine, index: number): Position {
     return this.#stepsAfter(index)[0]?.before ?? positionOf(machine);
   }
 
-  /** Visits the OPEN rows of the crossings that were completed after this index. */
+  /**
+   * Visits the OPEN rows of the cross-unit transfers completed after `index`, for which `covers`
+   * must be true. `isCreated` says whether the transfer succeeded.
+   */
   visitCompleted(
     index: number,
     visit: (...row: [...Parameters<OpenVisitor>, isCreated: boolean]) => void,
@@ -176,7 +198,10 @@ export class CrossingJournal {
   }
 }
 
-/** Copies the open crossings that the entry will complete. It may name one twice. */
+/**
+ * Returns copies of the open cross-unit transfers that the entry will complete, each followed by
+ * its status. One that the entry names twice is copied once.
+ */
 function completedBy(
   { progress }: Machine,
   payload: Uint32Array,

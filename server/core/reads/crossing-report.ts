@@ -3,31 +3,45 @@ import { concat, safeIntegerAt } from '../words.ts';
 import { Runs } from './runs.ts';
 
 /**
- * What a unit has done about crossings since an entry of its log, which is called the mark. The
- * sequences are those of the unit that opened the crossing.
+ * What a unit has done about cross-unit transfers (crossings) since an index of its log, the
+ * *mark*. The gateway computes a consistent cut from all units' reports. A crossing is identified
+ * by the sequence number that its originating unit gave it.
  */
 export interface CrossingReport {
-  /** The report ends with the entry of this index. */
+  /** The log index of the last entry that the report covers. */
   readonly index: number;
-  /** All crossings that the unit ever opened. The value is the entry's index, or 0 up to the mark. */
+  /**
+   * All cross-unit transfers that the unit ever opened. A run's value is the log index of the
+   * opening entry, or 0 if that is before the report's range.
+   */
   readonly opened: Runs;
-  /** Crossings that it completed after the mark. The value is the entry's index. */
+  /**
+   * The cross-unit transfers that the unit completed within the report's range. A run's value is
+   * the log index of the completing entry.
+   */
   readonly completed: Runs;
-  /** Crossings that are open at the end. */
+  /** The unit's cross-unit transfers that are still open at the end of the report. */
   readonly open: Runs;
-  /** Other units' crossings that it decided or passed on after the mark, with the entry's index. */
+  /**
+   * Other units' transfers that this unit decided or forwarded within the report's range. A run's
+   * value is the log index of that entry.
+   */
   readonly taken: Runs;
   /**
-   * Other units' crossings that it passed on, and had not answered at the mark. The value is the
-   * next unit, and the link is the sequence of this unit's crossing to that one.
+   * Other units' transfers that this unit forwarded to a further unit, and had not answered at the
+   * start of the report's range. A run's value is that further unit, and its link is the sequence
+   * number of the forwarded transfer.
    */
   readonly passedOn: Runs;
-  /** Other units' crossings that have their answer at the end. */
+  /** Other units' cross-unit transfers that this unit has answered by the end of the report. */
   readonly answered: Runs;
 }
 
 const LISTS = ['opened', 'completed', 'open', 'taken', 'passedOn', 'answered'] as const;
-/** The index (u64) is followed by the length of each list in words, and then by the lists. */
+/**
+ * Word offset of the lists' lengths in a packed report. The log index (u64) comes before them, and
+ * the lists after.
+ */
 const LENGTHS_WORD = 2;
 
 export function packReport(report: CrossingReport): Uint32Array {

@@ -3,7 +3,7 @@ import { hadHold } from '../../../ledger/row-kind.ts';
 import { add, subtract } from '../../../ledger/u128.ts';
 import { flagsOf, rowKindOf, type Side } from './row.ts';
 
-/** These are word offsets inside balances (BALANCES_WORDS). */
+/** Word offsets of the 4 u128 amounts within packed balances (BALANCES_WORDS). */
 const COLUMNS = {
   debit: { pending: 0, posted: 4 },
   credit: { pending: 8, posted: 12 },
@@ -12,8 +12,8 @@ const COLUMNS = {
 type Step = (balances: Uint32Array, at: number, amount: Uint32Array, amountAt: number) => void;
 
 /**
- * Turns an account's balances before a row into those after it. The row lies in `words` at `at`.
- * `resolved` is the row of the pending transfer that it posts or voids, or null.
+ * Applies the transfer row at `words[at]` in place to the balances of the account on its `side`.
+ * `resolved` is the pending transfer that the row posts or voids, or null.
  */
 export function applyEffect(
   balances: Uint32Array,
@@ -26,8 +26,8 @@ export function applyEffect(
 }
 
 /**
- * Turns an account's balances after a row into those before it; the parameters are those of
- * `applyEffect`.
+ * Undoes the transfer row at `words[at]` in place on the balances of the account on its `side`.
+ * `resolved` is the pending transfer that the row posts or voids, or null.
  */
 export function undoEffect(
   balances: Uint32Array,
@@ -64,8 +64,8 @@ function move(
   }
   const flags = flagsOf(words, at);
   if (resolved !== null) take(balances, pending, resolved, TransferWord.amount);
-  // A crossing ends its hold. If the transfer is pending, the same amount is reserved again at
-  // once.
+  // A cross-unit transfer ends its reservation. If it is pending, the same amount is reserved again
+  // below.
   else if (hadHold(words, at)) take(balances, pending, words, amount);
   if ((flags & TransferFlag.pending) !== 0) give(balances, pending, words, amount);
   else if ((flags & TransferFlag.voidPendingTransfer) === 0) give(balances, posted, words, amount);

@@ -21,19 +21,22 @@ import { isTransfer, sideOfAccount } from './row.ts';
 import { TIMESTAMP_MAX } from './source.ts';
 
 /**
- * A filter is packed into words on its way to the units. All reads that page use the same form. The
- * words of a scope may follow, and then those of a reference.
+ * Size in u32 words of a packed query filter, which the gateway sends to units for every paged
+ * read. The caller's access scope may follow, and then a note's reference to search for.
  */
 export const FILTER_WORDS = 28;
-/** A reference is its length, and up to four bytes for each of its characters. */
+/**
+ * Size in words of a packed search for a transfer note's reference: its length in bytes, then up to
+ * 4 bytes per character.
+ */
 const REFERENCE_WORDS = 1 + NOTE_CHARACTERS_MAX.reference;
 export const FilterWord = {
   /** The FilterBit values that are set. */
   bits: 0,
   limit: 1,
   /**
-   * The range as two u64s, both ends included. They are row timestamps, or creation times for
-   * accounts.
+   * Start (u64) of the inclusive time range that ends at `to`. It bounds row timestamps, or
+   * creation times for accounts.
    */
   from: 2,
   to: 4,
@@ -42,19 +45,25 @@ export const FilterWord = {
   userData32: 12,
   ledger: 13,
   code: 14,
-  /** The value 0 matches any state. */
+  /** The PendingState to match, or 0 for any. */
   pendingState: 15,
-  /** The range as two u128s, both ends included. */
+  /** Start (u128) of the inclusive range of amounts that ends at `amountMax`. */
   amountMin: 16,
   amountMax: 20,
   accountId: 24,
-  /** A query of accounts names no account, so with `oneUnit` these take the place of the id. */
+  /**
+   * With `FilterBit.oneUnit`, the unit to query. It overlays `accountId`, which a query of accounts
+   * doesn't use.
+   */
   unit: 24,
-  /** The time of the balances is a u64; 0 means now. */
+  /** With `FilterBit.oneUnit`, the time (u64) as of which to report balances. 0 means now. */
   at: 26,
 } as const;
 
-/** The first five bits say that a field of the filter counts; the others are flags. */
+/**
+ * The bits of a packed query filter. The first 5 each enable the filter field of that name; the
+ * others are options.
+ */
 export const FilterBit = {
   userData128: 1 << 0,
   userData64: 1 << 1,
@@ -66,16 +75,19 @@ export const FilterBit = {
   reversed: 1 << 7,
   balances: 1 << 8,
   /**
-   * Asks for all rows of an account's part with balances, whatever the conditions
-   * (accountTransfers).
+   * Requests all rows of this unit's part of a spread (sharded) account, with balances, ignoring
+   * the conditions. See `accountTransfers`.
    */
   part: 1 << 9,
   scoped: 1 << 10,
   oneUnit: 1 << 11,
-  /** This only ends a page sooner, so no token depends on it. */
+  /**
+   * Scans few rows beyond the limit. That only ends a page sooner, so page tokens don't depend on
+   * this bit.
+   */
   brief: 1 << 12,
   pastHorizon: 1 << 13,
-  /** An account's transfers must have an amount in the range. */
+  /** Makes a query of an account's transfers apply the range from `amountMin` to `amountMax`. */
   amounts: 1 << 14,
   blocks: 1 << 16,
   reference: 1 << 20,
@@ -195,8 +207,8 @@ export function boundsOf(filter: Uint32Array): { readonly from: bigint; readonly
 }
 
 /**
- * Checks user data, ledger and code. Accounts and transfers have them in the same places of their
- * records.
+ * Whether an account or transfer record matches the filter's user data, ledger and code, which both
+ * kinds of record have at the same offsets.
  */
 export function meetsShared(filter: Uint32Array, record: Uint32Array): boolean {
   const bits = filter[FilterWord.bits]!;
@@ -220,7 +232,10 @@ export function meetsShared(filter: Uint32Array, record: Uint32Array): boolean {
   );
 }
 
-/** The row must carry its pending state. The caller checks the time range. */
+/**
+ * Whether a transfer row matches the filter, except for the time range, which the caller checks.
+ * The row's pending state must be current.
+ */
 export function meetsTransfer(filter: Uint32Array, row: Uint32Array): boolean {
   const state = filter[FilterWord.pendingState]!;
   return (
@@ -245,14 +260,14 @@ function meetsSide(filter: Uint32Array, row: Uint32Array): boolean {
   return sideOfAccount(row, accountId) === side;
 }
 
-/** True if some rows within the time range may be left out. */
+/** Whether the filter has conditions that may exclude rows within its time range. */
 export function hasConditions(filter: Uint32Array): boolean {
   return hasBit(filter, CONDITIONS);
 }
 
 /**
- * True if the row is one of the account's transfers that the filter wants. The caller checks the
- * time range.
+ * Whether a row of an account's history is a transfer that matches the filter, except for the time
+ * range, which the caller checks.
  */
 export function isListed(filter: Uint32Array, row: Uint32Array): boolean {
   return (
@@ -263,7 +278,7 @@ export function isListed(filter: Uint32Array, row: Uint32Array): boolean {
   );
 }
 
-/** Says why a peer's filter can't be served, or null. */
+/** Returns why a packed filter from a peer is malformed, or null. */
 export function filterProblem(words: Uint32Array): string | null {
   if (words.length < FILTER_WORDS) return 'no filter';
   const { from, to } = boundsOf(words);

@@ -8,12 +8,15 @@ import { clearsDebit, otherUnitOf, resolves } from '../../../ledger/row-kind.ts'
 import { concat, putU64 } from '../words.ts';
 import type { MachineReads, Source } from './source.ts';
 
-/** A row with this leg says that the id is archived, and has the horizon's time as its row timestamp. */
+/**
+ * The row kind of a placeholder in a look-up's result, which says that the id is archived. Its row
+ * timestamp is the archive horizon's time.
+ */
 export const ARCHIVED_KIND = 0xff;
 
 type Found = Uint32Array | 'burnt' | 'open' | 'archived' | null;
 
-/** The records of the accounts found, in the order of the ids. */
+/** Returns the packed records of those accounts that exist, in the order of the ids. */
 export function lookupAccounts(machine: MachineReads, ids: Uint32Array): Uint32Array {
   const found = new Uint32Array((ids.length / 4) * RECORD_WORDS);
   let at = 0;
@@ -27,10 +30,10 @@ export function lookupAccounts(machine: MachineReads, ids: Uint32Array): Uint32A
 }
 
 /**
- * The rows of the transfers found, in the order of the ids. Memory is searched before the books.
- *
- * The far side of a post or void can't be found by its id. A unit in which one is open gives a far
- * row in its place, so that the gateway knows to look further. Older gateways skip all far rows.
+ * Returns the packed rows of the transfers found, in the order of the ids. Memory is searched
+ * before SQLite. The credit side of a cross-unit post or void can't be found by its id. So a unit
+ * in which one is still open returns a `creditSide` placeholder row, and the gateway looks further.
+ * Older gateways skip all `creditSide` rows.
  */
 export function lookupTransfers(source: Source, ids: Uint32Array): Uint32Array {
   const { machine } = source;
@@ -44,6 +47,7 @@ export function lookupTransfers(source: Source, ids: Uint32Array): Uint32Array {
   return concat(rows);
 }
 
+/** Returns the placeholder row that reports the id at `ids[at]` as archived. */
 export function archivedRowOf(
   { horizon }: MachineReads,
   ids: Uint32Array,
@@ -63,14 +67,14 @@ function farRowOf(record: Uint32Array): Uint32Array {
   return row;
 }
 
-/** An answer of locateTransfers has this bit if the id is burnt in that unit. */
+/** Set in a result of `locateTransfers` if the id is a failed id (a tombstone) in that unit. */
 export const LOCATED_FAILED = 1 << 16;
-/** It has this one if that unit has archived the id's transfer. */
+/** Set in a result of `locateTransfers` if that unit has archived the id's transfer. */
 export const LOCATED_ARCHIVED = 2 << 16;
 
 /**
- * Gives a word for each id: the home unit of its transfer, or of one that is on its way, as far as
- * this unit knows; 0 if it knows none.
+ * Returns for each id the unit that owns its transfer, booked or still in flight, as far as this
+ * unit knows, or 0 if unknown. LOCATED_FAILED or LOCATED_ARCHIVED may be or-ed in.
  */
 export function locateTransfers(source: Source, ids: Uint32Array): Uint32Array {
   const { unit, horizon } = source.machine;
@@ -84,8 +88,9 @@ export function locateTransfers(source: Source, ids: Uint32Array): Uint32Array {
 }
 
 /**
- * Gives rows with their present state. An id is `archived` if its row is, or if it is retired and has
- * no row, whatever the books still hold.
+ * Looks up transfers by id, with their current pending state. An id is `archived` if its row is
+ * archived, or if it has no row and is too old to be used (retired), whether or not this replica
+ * has deleted its old rows yet.
  */
 export function findUnarchived(source: Source, ids: Uint32Array): Found[] {
   const { machine } = source;
@@ -100,7 +105,7 @@ export function findUnarchived(source: Source, ids: Uint32Array): Found[] {
   });
 }
 
-/** Gives what memory knows for each id, or else what the books know. */
+/** Looks up transfers by id, in memory and then in SQLite, without regard to archiving. */
 export function findTransfers({ machine, books }: Source, ids: Uint32Array): Found[] {
   const found: Found[] = [];
   const missing: number[] = [];

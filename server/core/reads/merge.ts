@@ -2,7 +2,7 @@ import { ArchivedError } from './archived.ts';
 import type { UnitPage } from './page.ts';
 import type { Cursor } from './token.ts';
 
-/** One unit's part of a page, and where the page began in it. */
+/** One unit's page of results, and the cursor from which it was read. */
 export interface Part {
   readonly cursor: Cursor;
   readonly page: UnitPage;
@@ -10,9 +10,9 @@ export interface Part {
 
 export interface MergedPage {
   readonly rows: readonly Uint32Array[];
-  /** The next page begins at these cursors; null if there is none. */
+  /** The cursors, one per unit, at which the next page begins. Null if there is no next page. */
   readonly cursors: readonly Cursor[] | null;
-  /** If this is set there are no rows, because the next ones are archived. */
+  /** Set if the next rows are archived. `rows` is then empty. */
   readonly error?: ArchivedError;
 }
 
@@ -20,7 +20,7 @@ export interface MergeOptions {
   readonly reversed: boolean;
   readonly limit: number;
   readonly timestampOf: (row: Uint32Array) => bigint;
-  /** Says whether a row counts towards the limit. By default all rows do. */
+  /** Whether a row counts towards the limit. By default all rows do. */
   readonly counts?: (row: Uint32Array) => boolean;
 }
 
@@ -31,9 +31,9 @@ interface Candidate {
 }
 
 /**
- * Merges the pages of several units into one, in order of timestamp and unit. A unit that has more
- * may have rows just beyond the point where it stopped reading, so the page must end there. Each
- * unit keeps a cursor of its own, so a row that a unit books behind another's time is not left out.
+ * Merges the pages of several units into one (k-way merge), ordered by timestamp and unit. A unit
+ * that has more may have rows just beyond where it stopped reading, so the merged page ends there.
+ * Each unit keeps its own cursor, so that no row is skipped if one unit's clock lags another's.
  */
 export function mergePages(parts: readonly Part[], options: MergeOptions): MergedPage {
   const { reversed, limit, timestampOf, counts = () => true } = options;
@@ -57,7 +57,7 @@ export function mergePages(parts: readonly Part[], options: MergeOptions): Merge
     taken.push(candidate);
     if (counts(candidate.row)) counted += 1;
   }
-  // Newest first, other units may still have rows after the horizon.
+  // Newest first, other units may still have rows after the archive horizon.
   const stop = parts.find(({ page }) => page.isArchived && (!reversed || page.position === bound));
   if (stop !== undefined && (!reversed || taken.length === 0)) {
     return { rows: [], cursors: null, error: new ArchivedError(stop.page.position) };
@@ -70,7 +70,10 @@ export function mergePages(parts: readonly Part[], options: MergeOptions): Merge
   return { rows: taken.map(({ row }) => row), cursors: more ? cursors : null };
 }
 
-/** `left` is the unit's first row that is not in the page. */
+/**
+ * Returns a unit's cursor for the next page. `left` is the unit's first row that didn't make it
+ * into the merged page.
+ */
 function cursorAfter(
   { cursor, page }: Part,
   left: Candidate | undefined,

@@ -1,4 +1,7 @@
-/** Reads a unit's notes: those of the books, corrected by the notes and erasures in memory. */
+/**
+ * Reads a unit's transfer notes (remittance data): those in SQLite, overlaid with the notes and
+ * erasures in memory.
+ */
 import { TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { NOTE_HEAD_WORDS, NoteForm, NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
 import { NOTE_KEY_WORDS, pageOfKeys, type ReferenceQuery } from '../books/notes.ts';
@@ -7,7 +10,10 @@ import { concat, u64At } from '../words.ts';
 import { findTransfers } from './look-ups.ts';
 import type { Source } from './source.ts';
 
-/** True if the note or key at `a` has the id and the timestamp of that at `b`. */
+/**
+ * Whether the packed note or note key at `words[a]` has the same transfer id and timestamp as the
+ * one at `others[b]`.
+ */
 export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: number): boolean {
   const { timestamp } = NoteWord;
   return (
@@ -18,8 +24,10 @@ export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: nu
 }
 
 /**
- * The packed notes found, in the order of the keys. Up to the horizon's time a note counts only as
- * long as its row does, or if it is remote and kept. Other such keys get the form `archived`.
+ * Returns the packed transfer notes found, in the order of the keys (id and timestamp). A note from
+ * before the archive horizon is returned only if its transfer is open or not archived, or if
+ * another unit has the row and the horizon keeps such notes. Other keys that old get a placeholder
+ * of the form `archived`.
  */
 export function lookupNotes(source: Source, keys: Uint32Array): Uint32Array {
   const { machine } = source;
@@ -39,7 +47,10 @@ export function lookupNotes(source: Source, keys: Uint32Array): Uint32Array {
   return concat(notes.filter((note) => note !== null));
 }
 
-/** Gives the row of a note's transfer if the unit has it, even if it is archived. */
+/**
+ * Returns the row of a note's transfer if this unit has it, even if it is archived; 'open' if the
+ * transfer is still in flight; else null.
+ */
 export function rowOf(source: Source, note: Uint32Array): Uint32Array | 'open' | null {
   const [row] = findTransfers(source, note.subarray(NoteWord.id, NoteWord.id + 4));
   if (!(row instanceof Uint32Array)) return row === 'open' ? row : null;
@@ -63,7 +74,10 @@ export function notesAt({ machine, books }: Source, keys: Uint32Array): (Uint32A
   return found;
 }
 
-/** Brings the notes `found` for the keys up to date with later notes and erasures, oldest first. */
+/**
+ * Updates `found`, which has one transfer note per key, in place with the `later` notes and
+ * erasures, oldest first.
+ */
 export function applyNotes(
   later: readonly Uint32Array[],
   keys: Uint32Array,
@@ -87,7 +101,10 @@ export function applyNotes(
   }
 }
 
-/** Gives the notes that have the reference now, and `next` as in a ReferencePage. */
+/**
+ * Returns one page of the transfer notes that currently have the query's reference. `next` is the
+ * timestamp at which to continue, or null at the end.
+ */
 export function notesWithReference(
   source: Source,
   query: ReferenceQuery,
@@ -96,14 +113,18 @@ export function notesWithReference(
   const candidates = concat([inBooks.keys, ...dirtyCandidates(source, query)]);
   const { keys, next } = pageOfKeys(candidates, query, inBooks.next);
   const notes = notesAt(source, keys).filter((note, i): note is Uint32Array => {
-    // For a moment a note may be both in the books and in memory.
+    // A note may briefly be both in SQLite and in memory.
     if (i > 0 && hasKey(keys, i * NOTE_KEY_WORDS, keys, (i - 1) * NOTE_KEY_WORDS)) return false;
     return note !== null && Buffer.compare(referenceOf(note, 0), query.reference) === 0;
   });
   return { notes, next };
 }
 
-/** Comparing the whole words of the field needs no object for each of the many notes. */
+/**
+ * Returns the keys of the in-memory notes that have the query's reference, within its time range.
+ * It first compares whole words of the encoded field, to avoid allocating for each of the many
+ * notes.
+ */
 function dirtyCandidates({ machine }: Source, query: ReferenceQuery): Uint32Array[] {
   const { reference, fromTimestamp, toTimestamp } = query;
   const { length } = reference;

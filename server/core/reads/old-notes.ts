@@ -1,7 +1,8 @@
 /**
- * Finds the notes that a unit still stores of archived transfers: of holds that were resolved after the
- * horizon, remote ones (ledger/horizon.ts), and those that wait to be deleted. Nothing leads from such an
- * id to its note, so the oldest notes are scanned, a page at a time.
+ * Finds the notes that a unit still stores for archived transfers: notes of holds that were
+ * resolved after the archive horizon, notes whose row is in another unit (ledger/horizon.ts), and
+ * notes that await deletion. No index leads from such an id to its note, so the oldest notes are
+ * scanned, a page at a time.
  */
 import { TransferWord } from '../../../ledger/layout.ts';
 import { isErased, NOTE_HEAD_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
@@ -12,11 +13,20 @@ import { concat, safeIntegerAt, u64At } from '../words.ts';
 import { notesAt, rowOf } from './notes.ts';
 import type { Source } from './source.ts';
 
-/** A query has the last sequence scanned (u64), the timestamp at which to stop (u64), and ids. */
+/**
+ * Word offsets in a query for the notes of archived transfers: the last sequence number scanned
+ * (u64), the timestamp at which to stop (u64), and the transfer ids.
+ */
 export const OldNotesWord = { after: 0, through: 2, ids: 4 } as const;
-/** An answer has the next query's `after`, or 0 at the end, and then heads of NOTE_HEAD_WORDS. */
+/**
+ * Word offset of the note headers (NOTE_HEAD_WORDS each) in a result of `scanOldNotes`. Before them
+ * comes the next query's `after` (u64), or 0 at the end.
+ */
 export const OLD_NOTES_HEADS_WORD = 2;
-/** Reads share the thread with consensus, so one call scans only so many notes. */
+/**
+ * Maximum number of stored notes that one call scans, because reads share the thread with
+ * consensus.
+ */
 export const OLD_NOTES_PAGE = 1_024;
 
 export function scanOldNotes(source: Source, query: Uint32Array): Uint32Array {
@@ -46,7 +56,7 @@ function headOf(source: Source, note: Uint32Array | null): Uint32Array[] {
   const head = note.slice(0, NOTE_HEAD_WORDS);
   const row = rowOf(source, note);
   if (row instanceof Uint32Array) return [head.with(NoteWord.ledger, row[TransferWord.ledger]!)];
-  // An attempt that was refused leaves an erased note too.
+  // A refused attempt at the transfer leaves an erased note too.
   return isErased(note, 0) ? [] : [head];
 }
 

@@ -30,7 +30,7 @@ describe('a page', () => {
     expect(collectPage(numbers(0, 10, 3))).toEqual({ more: false, position: 0n, rows: [] });
   });
 
-  it('ends where one call has looked at enough, and says how far that was', () => {
+  it('ends at the scan limit of one call, and reports how far it came', () => {
     const asked: number[] = [];
     const page = collectPage(numbers(50_000, 1_500, 8, asked), 4_000);
     expect(page).toMatchObject({ more: true, position: 4_000n });

@@ -1,21 +1,24 @@
 import { READ_SCAN_ROWS_MAX } from '../limits.ts';
 import { concat, putU64, u64At } from '../words.ts';
 
-/** A unit's answer to a read that pages begins with this header. */
+/** Size in u32 words of the header that begins a unit's response to a paged read. */
 export const PAGE_HEADER_WORDS = 4;
 export const PageWord = {
-  /** This is 1 if there may be more, else 0. */
+  /** 1 if there may be more rows, else 0. */
   more: 0,
-  /** This is 1 if the next rows are archived. The position is then the horizon's time. */
+  /** 1 if the next rows are archived. `position` is then the archive horizon's time. */
   archived: 1,
   /**
-   * The timestamp of the last row that was looked at, as a u64; the next page goes on after it. It
-   * is 0 if there was none.
+   * The timestamp (u64) of the last row scanned, after which the next page continues. 0 if there
+   * was none.
    */
   position: 2,
 } as const;
 
-/** The rows that a unit gives for one call, ascending or descending by their timestamp. */
+/**
+ * One unit's result for one call of a paged read, with rows in ascending or descending order of
+ * timestamp.
+ */
 export interface UnitPage {
   readonly more: boolean;
   readonly isArchived?: boolean;
@@ -23,13 +26,13 @@ export interface UnitPage {
   readonly rows: readonly Uint32Array[];
 }
 
-/** The source of a page's rows. */
+/** The rows that `collectPage` scans to fill a page of at most `limit` rows. */
 export interface Candidates {
   readonly limit: number;
-  /** The next candidates in order, at most `max` of them. The result is empty at the end. */
+  /** Returns the next candidates in order, at most `max`. Empty at the end. */
   next(max: number): readonly Uint32Array[];
   /**
-   * The row that goes into the page for this candidate; null if the candidate does not meet the
+   * Returns the row to put into the page for this candidate, or null if it doesn't match the
    * filter.
    */
   pick(candidate: Uint32Array): Uint32Array | null;
@@ -40,14 +43,14 @@ const FIRST_CHUNK_ROWS = 64;
 const CHUNK_ROWS_MAX = 1_024;
 
 /**
- * Collects rows until the page is full, the candidates end, or the call has looked at as many as it
- * may. That limit matters because the server does nothing else meanwhile.
+ * Collects rows until the page is full, the candidates end, or `scanMax` have been scanned. That
+ * limit matters because the scan blocks the server's thread.
  */
 export function collectPage(candidates: Candidates, scanMax = READ_SCAN_ROWS_MAX): UnitPage {
   const rows: Uint32Array[] = [];
   let position = 0n;
   let looked = 0;
-  // Whoever asks for one row mostly finds it among the first few.
+  // A request for a single row usually finds it among the first few.
   let chunk = Math.min(FIRST_CHUNK_ROWS, 4 * candidates.limit);
   while (looked < scanMax) {
     const wanted = Math.max(chunk, Math.min(candidates.limit - rows.length, CHUNK_ROWS_MAX));
@@ -65,7 +68,9 @@ export function collectPage(candidates: Candidates, scanMax = READ_SCAN_ROWS_MAX
   return { more: true, position, rows };
 }
 
-/** `head` holds rows of another kind that come first. */
+/**
+ * Packs a page as its header, then `head` (other records, such as the account's), then its rows.
+ */
 export function packPage(page: UnitPage, ...head: readonly Uint32Array[]): Uint32Array {
   const header = new Uint32Array(PAGE_HEADER_WORDS);
   header[PageWord.more] = page.more ? 1 : 0;
@@ -74,7 +79,10 @@ export function packPage(page: UnitPage, ...head: readonly Uint32Array[]): Uint3
   return concat([header, ...head, ...page.rows]);
 }
 
-/** This many words come before the rows. */
+/**
+ * Unpacks a page whose rows have `rowWords` each, skipping `headWords` between the header and the
+ * rows.
+ */
 export function unpackPage(words: Uint32Array, headWords: number, rowWords: number): UnitPage {
   const rows: Uint32Array[] = [];
   for (let at = PAGE_HEADER_WORDS + headWords; at < words.length; at += rowWords) {

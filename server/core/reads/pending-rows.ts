@@ -4,7 +4,8 @@ import { concat } from '../words.ts';
 import type { Source } from './source.ts';
 
 /**
- * The pending transfers that posts and voids resolve, found by id and read only once for many rows.
+ * A cache of the pending transfers that posts and voids resolve, so that they can be read in one
+ * batch for many rows.
  */
 export class PendingRows {
   readonly #source: Source;
@@ -15,8 +16,8 @@ export class PendingRows {
   }
 
   /**
-   * Reads the pending transfers of these rows. Those that memory doesn't know are read from the
-   * books all at once.
+   * Loads the pending transfers that these rows post or void. Those not in memory are read from
+   * SQLite in one batch.
    */
   add(rows: readonly Uint32Array[]): void {
     const missing: Uint32Array[] = [];
@@ -39,8 +40,8 @@ export class PendingRows {
   }
 
   /**
-   * The pending transfer that a post or void resolves; null for other rows. The row must have gone
-   * through `add`.
+   * Returns the pending transfer that a post or void resolves, or null for other rows. The row must
+   * have been passed to `add`.
    */
   of(row: Uint32Array): Uint32Array | null {
     return resolvesPending(row) ? this.#rows.get(keyOf(row))! : null;

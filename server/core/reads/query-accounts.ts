@@ -15,14 +15,17 @@ import { boundsOf, FilterBit, FilterWord, hasBit, meetsShared, scopeOf } from '.
 import { packPage } from './page.ts';
 import { type MachineReads, type Source, TIMESTAMP_MAX } from './source.ts';
 
-/** Undoing fewer rows than this is cheaper than the way from the sparse history. */
+/**
+ * Below this number of later rows, undoing them is cheaper than rolling forward from a stored past
+ * balance.
+ */
 const UNDONE_ROWS_MAX = 16;
 
 /**
- * A page of the unit's accounts: the page header and records. Clearing accounts are left out,
- * because their ids have a meaning only within a unit. A spread account is listed by the unit that
- * its id belongs to, or by any unit that is asked alone. A query that names a ledger looks at that
- * ledger's accounts only.
+ * Returns a packed page of the unit's accounts: the page header and records. Clearing accounts are
+ * omitted, because their ids have a meaning only within a unit. A spread (sharded) account is
+ * listed by the unit that its id maps to, or by any unit that is queried alone. A query that names
+ * a ledger scans only that ledger's accounts.
  */
 export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array {
   const { machine } = source;
@@ -68,7 +71,10 @@ export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array 
   return packPage({ more, position, rows: [records.subarray(0, found * RECORD_WORDS)] });
 }
 
-/** Counts the handles below this one. Null stands for those of all accounts. */
+/**
+ * Returns the number of `handles` (sorted) that are below `handle`, by binary search. Null stands
+ * for the handles of all accounts.
+ */
 function placeOf(handle: number, handles: Uint32Array | null): number {
   if (handles === null) return handle;
   let from = 0;
@@ -84,14 +90,14 @@ function isOwn(machine: MachineReads, record: Uint32Array): boolean {
   return !isSpreadId(record, AccountWord.id) || machine.owns(slotOf(record, AccountWord.id));
 }
 
-/** Gives the record the balances of that time. Returns roughly how many rows were read for it. */
+/** Sets the balances in `record` to those at time `at`. Returns roughly how many rows that read. */
 function turnBack(source: Source, handle: number, record: Uint32Array, at: bigint): number {
   const history = new AccountHistory(source, record.slice(0, 4), handle);
   const from = AccountWord.debitsPending;
   const later = history.rows(at + 1n, TIMESTAMP_MAX, true, UNDONE_ROWS_MAX);
   if (later.length < UNDONE_ROWS_MAX) {
     history.rollBack(record.subarray(from, from + BALANCES_WORDS), later);
-    // The walk has read one row more, to see that it is over.
+    // The scan read one more row, to see that it had ended.
     return later.length + 1;
   }
   record.set(history.balancesAt(at), from);

@@ -30,8 +30,8 @@ import type { Source } from './source.ts';
 import { TimeRows } from './time-rows.ts';
 
 /**
- * A page of the unit's transfers: the page header and rows. A transfer between units is listed by
- * the unit of its debit account, once it is booked there.
+ * Returns a packed page of the unit's transfers: the page header and rows. A cross-unit transfer is
+ * listed by the unit of its debit account, once it is booked there.
  */
 export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array {
   const reference = wantedReference(filter);
@@ -45,12 +45,12 @@ export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array
 function gapOfQuery({ machine }: Source, filter: Uint32Array): Gap | null {
   const { horizon } = machine;
   if (horizon === null || hasBit(filter, FilterBit.pastHorizon)) return null;
-  // A note may lie in a unit that has no row of its transfer.
+  // A note may be stored in a unit that has no row of its transfer.
   if (hasBit(filter, FilterBit.reference)) return { row: horizon.time, time: horizon.time };
   if (filter[FilterWord.pendingState] === PendingState.pending) return null;
   if (hasBit(filter, FilterBit.ledger)) {
     const ledger = filter[FilterWord.ledger]!;
-    // `archived` would tell that a ledger outside the caller's scope has accounts.
+    // The error `archived` would reveal that a ledger outside the caller's scope has accounts.
     if (scopeOf(filter)?.touches(ledger) === false) return null;
     const [oldest] = machine.accountsOfLedger(ledger);
     if (oldest === undefined || createdAt(machine, oldest) > horizon.row) return null;
@@ -76,14 +76,15 @@ function pageByTime(source: Source, filter: Uint32Array, from: bigint): UnitPage
     timestampOf: rowTimestampOf,
   });
   if (scope === null || page.more) return page;
-  // The last row that was looked at may lie outside, and its time would stand in the page token.
+  // The last row scanned may be outside the scope, and the page token would leak its time.
   const last = page.rows.at(-1);
   return { ...page, position: last === undefined ? 0n : rowTimestampOf(last) };
 }
 
 /**
- * Lists the transfers whose notes this unit stores, by their own timestamps. For one that another unit
- * lists, it gives a far row with only id and timestamp, which the gateway replaces.
+ * Returns a page of the transfers whose notes, stored in this unit, have `reference`, ordered by
+ * the transfers' own timestamps. For a transfer that another unit lists, it returns a `creditSide`
+ * placeholder row with only id, timestamp and ledger, which the gateway replaces.
  */
 function pageByReference(
   source: Source,
@@ -131,7 +132,10 @@ function rowOfNote({ machine }: Source, note: Uint32Array, found: unknown): Uint
   return row;
 }
 
-/** The gateway decides on a transfer with an account that this server doesn't know yet. */
+/**
+ * Whether either account of the transfer may be in the caller's scope. True if this server doesn't
+ * know an account; the gateway then decides.
+ */
 function mayShow({ isInside }: Source, scope: Scope, row: Uint32Array): boolean {
   return (
     scope.touches(row[TransferWord.ledger]!) &&
@@ -140,7 +144,7 @@ function mayShow({ isInside }: Source, scope: Scope, row: Uint32Array): boolean 
   );
 }
 
-/** Chooses the narrowest scan of the books that misses nothing. */
+/** Chooses the most selective SQLite index that still yields every row that matches the filter. */
 function scanSource(filter: Uint32Array): ScanQuery['source'] {
   const { userData128, userData64, userData32 } = FilterWord;
   if (hasBit(filter, FilterBit.userData128) && !isZero(filter, userData128)) {
@@ -153,8 +157,7 @@ function scanSource(filter: Uint32Array): ScanQuery['source'] {
   if (hasBit(filter, FilterBit.userData32) && filter[userData32] !== 0) {
     return { kind: 'userData', bits: 32, value: BigInt(filter[userData32]!) };
   }
-  // The books may call a transfer pending that has been resolved since, but never the other way
-  // round.
+  // SQLite may show a transfer as pending that has since been resolved, but never the reverse.
   if (filter[FilterWord.pendingState] === PendingState.pending) return { kind: 'pending' };
   return { kind: 'all' };
 }

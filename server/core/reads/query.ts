@@ -1,60 +1,75 @@
 import type { PendingState } from '../../../ledger/layout.ts';
 import type { Scope } from '../access/scope.ts';
 
-/** An absent condition accepts everything. All conditions that are present must be met. */
+/**
+ * The filter and paging of a query for accounts or transfers. All conditions that are present must
+ * be met; an absent one matches everything.
+ */
 export interface AccountQuery {
   /**
-   * The range of creation times for accounts, or of row timestamps for transfers, in ns and with
-   * both ends included. 0n and 2^63-1 mean that there is no bound.
+   * Start of the inclusive time range, in ns: of creation times for accounts, or row timestamps for
+   * transfers. 0n means no bound.
    */
   readonly fromTimestamp: bigint;
+  /** End of the inclusive time range, in ns. 2^63-1 means no bound. */
   readonly toTimestamp: bigint;
   readonly reversed: boolean;
-  /** The limit is 1 .. READ_ROWS_MAX. */
+  /** Maximum number of rows in the page, from 1 to READ_ROWS_MAX. */
   readonly limit: number;
-  /** The token is absent or empty for the first page. */
+  /** The token from the previous page. Absent or empty for the first page. */
   readonly pageToken?: Uint8Array;
   readonly userData128?: bigint;
   readonly userData64?: bigint;
   readonly userData32?: number;
   readonly ledger?: number;
   readonly code?: number;
-  /** Only this unit is asked. Of a spread account it gives its own part. */
+  /** Queries only this unit. For a spread (sharded) account it returns only this unit's part. */
   readonly unit?: number;
-  /** Only accounts inside count, and transfers that have one. */
+  /**
+   * The caller's access scope. Only accounts in it are returned, and transfers with at least one
+   * such account.
+   */
   readonly scope?: Scope;
 }
 
 export interface AccountsRequest extends AccountQuery {
-  /** The balances are those of this time, in ns, and later accounts are left out. Needs `unit`. */
+  /** Reports balances as of this time (ns), and omits accounts created later. Requires `unit`. */
   readonly at?: bigint;
 }
 
 export interface TransferQuery extends AccountQuery {
-  /** The range includes both ends. */
+  /** The lowest amount to match. Both it and `amountMax` are inclusive. */
   readonly amountMin?: bigint;
   readonly amountMax?: bigint;
   readonly pendingState?: PendingState;
-  /** The UTF-8 of a note's reference. Range and order then go by the transfers' own timestamps. */
+  /**
+   * Matches transfers whose note has this reference, in UTF-8. The time range and order then use
+   * the transfers' own timestamps, not their rows'.
+   */
   readonly reference?: Uint8Array;
-  /** Lists the rows behind the horizon that are not deleted, where other queries fail. Only for erasures. */
+  /**
+   * Lists the archived rows that are not deleted yet, instead of failing with `archived`. Only for
+   * erasing notes.
+   */
   readonly pastHorizon?: boolean;
-  /** The service adds notes to the rows. */
+  /** Whether the API service should add the transfers' notes (remittance data) to the rows. */
   readonly notes?: boolean;
 }
 
 export type AmountBounds = Pick<TransferQuery, 'amountMin' | 'amountMax'>;
 
 export interface AccountTransfersRequest extends AccountQuery, AmountBounds {
-  /** The account's id has four words. */
+  /** The account's id, as 4 u32 words. */
   readonly accountId: Uint32Array;
   /** Limits the result to transfers that debit the account, or to those that credit it. */
   readonly side?: 'debits' | 'credits';
   readonly balances?: boolean;
-  /** Limits the result to the blocks that stand on the account. It excludes `balances`. */
+  /**
+   * Returns only the blocks (freezes) in force on the account. Can't be combined with `balances`.
+   */
   readonly blocks?: boolean;
-  /** The service adds notes to the rows. */
+  /** Whether the API service should add the transfers' notes (remittance data) to the rows. */
   readonly notes?: boolean;
-  /** The call looks at hardly more rows than its limit, since it is one of many in a request. */
+  /** Scans hardly more rows than the limit, because this query is one of many in a request. */
   readonly isBrief?: boolean;
 }

@@ -1,13 +1,14 @@
 import { READ_TURN_MS } from '../limits.ts';
 
 /**
- * Holds reads that may be answered. Many large reads take turns with everything else, or a leader
- * would fall silent over them. A read that waits sees a later state, which is just as linearizable.
+ * Queues reads that are ready to be answered, and time-slices them, so that many large reads can't
+ * block the thread and make a leader miss its heartbeats. A read that waits sees a later state,
+ * which is still linearizable.
  */
 export class ReadQueue<Read> {
   readonly #nowMs: () => number;
   readonly #answer: (read: Read) => void;
-  /** Asks for another turn. */
+  /** Schedules another event-loop iteration. */
   readonly #wake: () => void;
   #waiting: Read[] = [];
 
@@ -26,7 +27,10 @@ export class ReadQueue<Read> {
     this.run();
   }
 
-  /** Answers reads until the time for them is used up. Call this once a turn. */
+  /**
+   * Answers at least one waiting read, and more until READ_TURN_MS are used up. Call it once per
+   * event-loop iteration.
+   */
   run(): void {
     if (this.#waiting.length === 0) return;
     const untilMs = this.#nowMs() + READ_TURN_MS;

@@ -70,7 +70,7 @@ export function describeReads(
         { numRuns: runs.count },
       );
 
-    it('tell every balance at every time', () =>
+    it('return every balance at every time', () =>
       check((unit) => {
         unit.accounts.forEach((id, handle) => {
           for (const { timestamp, balances } of unit.snapshots) {
@@ -171,7 +171,7 @@ export function describeReads(
         }
       }));
 
-    it('know the home unit of each transfer: those from elsewhere, open ones and burnt ids too', () =>
+    it('know the home unit of each transfer: those from elsewhere, open ones and failed ids too', () =>
       check((unit) => {
         const idOf = (id: number) => Uint32Array.of(id, 0, 0, 0);
         const open = unit.machine.openCrossings();

@@ -15,7 +15,7 @@ export function rowTimestampOf(row: Uint32Array): bigint {
   return u64At(row, TransferRowWord.rowTimestamp);
 }
 
-/** The account must be one of the row's sides. */
+/** Returns whether the account is on the row's debit or credit side. Throws if it is on neither. */
 export function sideOfAccount(row: Uint32Array, accountId: Uint32Array): Side {
   const side = sideOf(row, accountId);
   if (side === null) {
@@ -26,7 +26,10 @@ export function sideOfAccount(row: Uint32Array, accountId: Uint32Array): Side {
   return side;
 }
 
-/** Updates rows of the books with what memory has learnt since. */
+/**
+ * Updates the pending state of rows read from SQLite, in place, because a transfer may have been
+ * resolved in memory since.
+ */
 export function withPendingState(machine: MachineReads, rows: Uint32Array[]): Uint32Array[] {
   for (const row of rows) row[TransferRowWord.pendingState] = machine.pendingStateOf(row);
   return rows;

@@ -13,7 +13,7 @@ const members = fc.uniqueArray(
   { selector: (member) => `${member.unit}/${member.sequence}`, maxLength: 40, size: 'max' },
 );
 
-it('tells the value and the link of each sequence, in whatever order they were added', () => {
+it('returns the value and the link of each sequence, in whatever order they were added', () => {
   fc.assert(
     fc.property(members, fc.boolean(), sequence, sequence, (all, isSorted, first, count) => {
       if (isSorted) all.sort((a, b) => a.sequence - b.sequence);

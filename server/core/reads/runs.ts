@@ -1,22 +1,36 @@
-/** A run stands for consecutive sequences of crossings between this unit and another one. */
+/**
+ * A range of consecutive sequence numbers of the cross-unit transfers between this unit and `unit`.
+ */
 export interface Run {
   readonly unit: number;
   readonly first: number;
   count: number;
-  /** The list that holds the run gives this its meaning. */
+  /**
+   * A value shared by the whole range, such as a log index. Its meaning depends on the set that
+   * holds the run.
+   */
   readonly value: number;
-  /** Unless this is 0, the run's sequences correspond one by one to those from here on. */
+  /**
+   * If not 0, the start of a second range of sequence numbers, to which this run's numbers map one
+   * to one.
+   */
   readonly link: number;
 }
 
 const RUN_NUMBERS = 5;
 
-/** A set of sequences for each other unit, with a value for each. No sequence may be added twice. */
+/**
+ * A run-length encoded set of sequence numbers of cross-unit transfers, per peer unit, with a value
+ * for each number. No number may be added twice.
+ */
 export class Runs {
   readonly #byUnit = new Map<number, Run[]>();
   #isSorted = true;
 
-  /** The words come from `pack`, and may be from a broken peer: any number of them is taken. */
+  /**
+   * Decodes the output of `pack`. It accepts any number of words, because they may come from a
+   * faulty peer.
+   */
   static unpack(words: Uint32Array): Runs {
     const numbers = new Float64Array(words.slice(0, words.length & ~1).buffer);
     const runs = new Runs();
@@ -64,8 +78,8 @@ export class Runs {
   }
 
   /**
-   * Cuts a range of sequences into pieces, in ascending order. Each piece comes with the run that
-   * it lies in, or with null.
+   * Splits a range of sequence numbers at the boundaries of the runs, and visits each subrange in
+   * ascending order, with the run that contains it, or null.
    */
   split(
     unit: number,

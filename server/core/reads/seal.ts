@@ -2,18 +2,24 @@ import type { Machine } from '../../../ledger/machine/machine.ts';
 import { SEAL_ANSWER_WORDS_MAX } from '../limits.ts';
 
 /**
- * The request has the epoch (0 asks for the head of the answer alone), the first wanted word of the
- * seal, and two zero words.
+ * Size in u32 words of a request for a chunk of an epoch seal (a unit's balance snapshot): the
+ * epoch (0 requests only the response's header), the word offset in the seal, and 2 zero words.
  */
 export const SEAL_QUERY_WORDS = 4;
 export const SealQueryWord = { epoch: 0, from: 1 } as const;
 
-/** The answer has a head and then words of the seal. */
+/**
+ * Size in u32 words of the header that precedes a chunk of an epoch seal (a unit's balance
+ * snapshot) in a response.
+ */
 export const SEAL_HEAD_WORDS = 4;
 export const SealHeadWord = {
-  /** The epoch of the unit's newest seal. */
+  /** The epoch of the unit's newest seal (balance snapshot). */
   epoch: 0,
-  /** The length of the whole seal in words; 0 if it is not kept any more, or not made yet. */
+  /**
+   * The length in words of the whole requested seal (balance snapshot), or 0 if it is not kept any
+   * more or not made yet.
+   */
   length: 2,
 } as const;
 

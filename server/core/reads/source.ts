@@ -2,10 +2,12 @@ import type { Machine } from '../../../ledger/machine/machine.ts';
 import type { IsInside } from '../access/scope.ts';
 import type { Books } from '../books/books.ts';
 
-/** Timestamps in ns end here. */
+/** The highest valid timestamp, in ns. */
 export const TIMESTAMP_MAX = 2n ** 63n - 1n;
 
-/** Reads need this much of a unit's machine, which stands at the applied index. */
+/**
+ * The part of a unit's in-memory state machine that reads use. It reflects the applied log index.
+ */
 export type MachineReads = Pick<
   Machine,
   | 'unit'
@@ -33,8 +35,8 @@ export type MachineReads = Pick<
 > & { readonly progress: Pick<Machine['progress'], 'findOpen'> };
 
 /**
- * Reads need this much of a unit's books: rows that have left memory. The books may hold more rows
- * than those.
+ * The part of a unit's SQLite books that reads use, for rows that have left memory. The books may
+ * also hold some rows that are still in memory.
  */
 export type BooksReads = Pick<
   Books,
@@ -49,10 +51,13 @@ export type BooksReads = Pick<
   | 'erasuresAfter'
 >;
 
-/** One unit as reads see it: memory and books together hold everything that is applied. */
+/**
+ * One unit as reads see it: the in-memory state machine and the SQLite books together hold
+ * everything that is applied.
+ */
 export interface Source {
   readonly machine: MachineReads;
   readonly books: BooksReads;
-  /** This knows the accounts of all units on the same server. */
+  /** Checks whether an account of any unit on this server is in a caller's access scope. */
   readonly isInside?: IsInside;
 }

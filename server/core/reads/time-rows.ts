@@ -3,16 +3,16 @@ import { rowTimestampOf, withPendingState } from './row.ts';
 import { type Source, TIMESTAMP_MAX } from './source.ts';
 
 export interface TimeRange {
-  /** The range of row timestamps, both ends included. */
+  /** Start of the inclusive range of row timestamps that ends at `to`. */
   readonly from: bigint;
   readonly to: bigint;
   readonly reversed: boolean;
 }
 
 /**
- * A unit's rows of all legs in order of their timestamps, first from the books and then from
- * memory, or the other way round. The books return only rows of the scan's source, memory returns
- * all. An instance serves a single call.
+ * Iterates over a unit's rows of all kinds in timestamp order: first from SQLite and then from
+ * memory, or the reverse. SQLite returns only the rows of the index `scan`, but memory returns all,
+ * so the caller must filter. An instance serves a single request.
  */
 export class TimeRows {
   readonly #source: Source;
@@ -21,8 +21,8 @@ export class TimeRows {
   #from: bigint;
   #to: bigint;
   /**
-   * For a moment the books may hold rows that memory holds too. Rows from this timestamp on are
-   * taken from memory only.
+   * The timestamp of the oldest row that is not yet written back. Rows from then on are read only
+   * from memory, because SQLite may briefly hold them too.
    */
   readonly #oldestDirty: bigint;
   #part: 'books' | 'memory' | 'end';
@@ -38,7 +38,7 @@ export class TimeRows {
     this.#part = reversed ? 'memory' : 'books';
   }
 
-  /** The next rows in order, at most `max` of them. The result is empty at the end. */
+  /** Returns the next rows in order, at most `max`. Empty at the end. */
   next(max: number): Uint32Array[] {
     while (this.#part !== 'end') {
       const rows = this.#part === 'books' ? this.#fromBooks(max) : this.#fromMemory(max);

@@ -21,7 +21,7 @@ describe('a page token', () => {
     expect(decodeToken(TOKEN, KIND, other, UNITS)).toEqual(CURSORS);
   });
 
-  it('of an older server leads on, and is refused if it does not fit', () => {
+  it('of an older server is accepted, and is refused if it does not fit', () => {
     expect(decodeToken(UNCHECKED, KIND, FILTER, UNITS)).toEqual(CURSORS);
     for (const units of [
       [1, 2],

@@ -9,7 +9,10 @@ import { rowTimestampOf } from './row.ts';
 import type { MachineReads, Source } from './source.ts';
 import { TimeRows } from './time-rows.ts';
 
-/** A unit between two entries had these rows and accounts. Imports don't change their order. */
+/**
+ * A point in a unit's history between two log entries: its newest row and its number of accounts.
+ * Both only grow, even with imports.
+ */
 export interface Position {
   readonly lastRowTimestamp: bigint;
   readonly accountCount: number;
@@ -20,23 +23,33 @@ export function positionOf({ lastRowTimestamp, accountCount }: MachineReads): Po
 }
 
 /**
- * Says which of a unit's rows and accounts a consistent read shows. They are those up to a
- * position, but for the crossings that were open there: these count if the whole cut has their
- * decision, wherever their rows lie.
+ * Decides which of a unit's rows and accounts are visible to a consistent read. They are those up
+ * to `position`, except for cross-unit transfers (crossings) that were open there. Such a transfer
+ * is visible if its decision is within the consistent cut, whether its rows are before or after the
+ * position.
  */
 export class UnitView {
   readonly position: Position;
-  /** These transfers were booked after the position, and count. */
+  /**
+   * The keys of transfers that were booked after the position, but are visible because they were
+   * decided within the consistent cut.
+   */
   readonly #lateTransfers = new Set<string>();
   readonly #lateAccounts = new Set<string>();
-  /** These OPEN rows, by their account, booked something when they were opened that doesn't count. */
+  /**
+   * By account, the OPEN rows of invisible cross-unit transfers that booked a row when they were
+   * opened. That row must be hidden.
+   */
   readonly #early = new Map<string, Uint32Array[]>();
 
   constructor(position: Position) {
     this.position = position;
   }
 
-  /** Takes in the OPEN row of a crossing that was not complete at the position. */
+  /**
+   * Registers the OPEN row of a cross-unit transfer that was not complete at the position.
+   * `isVisible` says whether it succeeded within the consistent cut.
+   */
   addCrossing(words: Uint32Array, at: number, counts: boolean): void {
     const kind = kindOf(words, at);
     const record = at + OpenRowWord.record;
@@ -55,7 +68,7 @@ export class UnitView {
     this.#early.set(key, rows);
   }
 
-  /** True if the view would need rows that are archived. */
+  /** Whether the view would need rows that are archived. */
   isBehind(horizon: Horizon | null): boolean {
     if (horizon === null) return false;
     const isOld = (opened: Uint32Array) => u64At(opened, OpenRowWord.openedAt) <= horizon.time;
@@ -70,13 +83,19 @@ export class UnitView {
     return handle < this.position.accountCount || this.#lateAccounts.has(idKey(id, 0));
   }
 
-  /** The row must be newer than the position. An expiry's row has its pending transfer's record. */
+  /**
+   * Whether a row that is newer than the position is visible nevertheless. Expiry rows never are,
+   * although they have their pending transfer's id and timestamp.
+   */
   hasLateRow(row: Uint32Array): boolean {
     const late = this.#lateTransfers;
     return late.size > 0 && isTransfer(row) && late.has(transferKey(row, 0));
   }
 
-  /** Returns the account's rows up to the position that don't count. */
+  /**
+   * Returns the account's rows up to the position that must be hidden, because their cross-unit
+   * transfer is not visible.
+   */
   earlyRows(source: Source, accountId: Uint32Array): Uint32Array[] {
     if (this.#early.size === 0) return [];
     const crossings = isClearingId(accountId)
@@ -93,7 +112,10 @@ export function idKey(words: Uint32Array, at: number): string {
   return `${words[at]},${words[at + 1]},${words[at + 2]},${words[at + 3]}`;
 }
 
-/** The id alone would not do: the far side of a post or void may have that of another transfer. */
+/**
+ * Returns a map key from a transfer's id and timestamp. The id alone is not unique: the credit side
+ * of a cross-unit post or void may have another transfer's id.
+ */
 function transferKey(words: Uint32Array, at: number): string {
   const time = at + TransferWord.timestamp;
   return `${idKey(words, at)},${words[time]},${words[time + 1]}`;
@@ -103,7 +125,10 @@ function isClearingId(id: Uint32Array): boolean {
   return id[2] === 0xffff_ffff && id[3] === 0xffff_ffff;
 }
 
-/** An imported post or void has a row timestamp of the past, so posts and voids are found by id. */
+/**
+ * Returns the row that a cross-unit transfer booked when it was opened. Posts and voids are found
+ * by id instead of by time, because an imported one has a past row timestamp.
+ */
 function rowOfOpening(source: Source, opened: Uint32Array): Uint32Array {
   const time = u64At(opened, OpenRowWord.openedAt);
   const [row] =

@@ -20,21 +20,26 @@ import { idKey, type UnitView } from './unit-view.ts';
 const CLOSED = AccountFlag.closed << 16;
 
 /**
- * One account as a view shows it: the present without the rows that don't count. An instance
- * serves a single call, and reads all rows of the account that are newer than the view's position.
- * If `newerCount` exceeds the given maximum, it has read only some of them and must not be used.
+ * An account as of a consistent read. The account's current state is the starting point, and rows
+ * that are invisible in the view are rolled back, as with an undo log. An instance serves a single
+ * request, and reads all the account's rows that are newer than the view's position. If
+ * `newerCount` exceeds `newerMax`, it has read only some, and must not be used.
  */
 export class ViewedHistory extends AccountHistory {
   readonly newerCount: number = 0;
   readonly #source: Source;
   readonly #accountId: Uint32Array;
   readonly #position: bigint;
-  /** These rows are newer than the position and count. The newest comes first, here and below. */
+  /** The rows that are newer than the view's position but visible, newest first. */
   readonly #late: Uint32Array[] = [];
+  /** The rows that are invisible in the view and must be rolled back, newest first. */
   readonly #hidden: Uint32Array[] = [];
   readonly #earlyCount: number;
   readonly #hiddenTimestamps: ReadonlySet<bigint>;
-  /** Hidden rows have resolved the pending transfers with these ids. */
+  /**
+   * The ids of pending transfers that only hidden rows have resolved, so that they are still
+   * pending in the view.
+   */
   readonly #stillPending = new Set<string>();
 
   constructor(
@@ -64,7 +69,10 @@ export class ViewedHistory extends AccountHistory {
     }
   }
 
-  /** Returns a row of the account with the pending state that it has in the view, or null. */
+  /**
+   * Returns a row of the account with the pending state that it has in the view, or null if the row
+   * is hidden.
+   */
   shown(row: Uint32Array): Uint32Array | null {
     if (this.#hiddenTimestamps.has(rowTimestampOf(row))) return null;
     const hasState = row[TransferRowWord.pendingState] !== PendingState.none;
@@ -86,7 +94,10 @@ export class ViewedHistory extends AccountHistory {
     return record;
   }
 
-  /** A block that a hidden row has ended still stands, and one that is hidden itself does not yet. */
+  /**
+   * Returns the blocks (freezes) in force in the view: including those that a hidden row ended, and
+   * excluding those that are hidden themselves.
+   */
   override blocks(): Uint32Array[] {
     const ended = this.#hidden
       .filter((row) => isBlocking(row) && sideOfAccount(row, this.#accountId) === 'debit')
@@ -115,7 +126,10 @@ export class ViewedHistory extends AccountHistory {
     return balances;
   }
 
-  /** A page that leads on must end before the first hidden transfer, or no page would have that. */
+  /**
+   * Ends a forward page before its first hidden transfer, if more pages follow. The next page
+   * starts after this page's position, so otherwise that transfer would never be returned.
+   */
   override endPage(page: UnitPage, from: bigint, reversed: boolean): UnitPage {
     if (reversed || !page.more) return page;
     const skipped = this.#hidden.findLast(
@@ -127,8 +141,9 @@ export class ViewedHistory extends AccountHistory {
   }
 
   /**
-   * No real cut has a row without the one that reserved its amount. A broken peer's may, and undoing
-   * the reservation alone would take a balance below zero.
+   * Sorts the rows newer than the view's position into visible and hidden. A row is also hidden if
+   * the row that reserved its amount is. No real cut has one without the other, but a faulty peer's
+   * may, and undoing only the reservation would take a balance below 0.
    */
   #sortOut(newer: readonly Uint32Array[], view: UnitView): void {
     const reserved = new Set<string>();
@@ -146,7 +161,7 @@ export class ViewedHistory extends AccountHistory {
     this.#hidden.reverse();
   }
 
-  /** True if the row has closed the account, false if it has opened it again, and else null. */
+  /** Returns true if the row closed the account, false if it reopened it, and otherwise null. */
   #closes(row: Uint32Array): boolean | null {
     const isDebit = sideOfAccount(row, this.#accountId) === 'debit';
     const closing = isDebit ? TransferFlag.closingDebit : TransferFlag.closingCredit;

@@ -5,48 +5,74 @@ import { type LayoutChange, layoutChangeProblem } from '../placement/request.ts'
 import { type ClusterChange, changeProblem } from './cluster-change.ts';
 import { type ClusterHorizon, horizonProblem, timeText } from './horizon.ts';
 
-/** The registry makes these changes of rights by itself. */
+/**
+ * A change of access rights. The cluster registry applies it itself, whereas a server carries out a
+ * `GuardedOperation`.
+ */
 export type RightsChange =
   | ({ readonly change: 'grant' } & Grants)
-  /** Without ledgers all grants of the role go. */
+  /**
+   * Revokes a role in these ledgers. Empty `ledgers` revokes all the name's grants of that role.
+   */
   | ({ readonly change: 'revoke' } & Pick<Grants, 'name' | 'role' | 'ledgers'>)
-  /** Reserves the bank's accounts in these ledgers for the bank, or with `undo` opens them again. */
+  /**
+   * Reserves the bank's accounts in these ledgers, so that only the bank may book on them. `undo`
+   * opens them to all writers again.
+   */
   | { readonly change: 'reserve'; readonly ledgers: readonly number[]; readonly undo: boolean }
-  /** Neither rights nor four eyes can be switched off again. */
+  /**
+   * Enables access control, and optionally four-eyes approval. Neither can be switched off again.
+   * `keepLocal` grants all roles to the caller `local`.
+   */
   | {
       readonly change: 'enable';
       readonly keepLocal: boolean;
       readonly fourEyes: boolean;
-      /** `keepLocal` also grants the roles of `RuleVersion.notes`. Entries without this replay as they did. */
+      /**
+       * Makes `keepLocal` also grant `lender` and `compliance`. Entries of older releases lack this
+       * field, and must replay without these roles.
+       */
       readonly withNewerRoles?: true;
-      /** The same for the role of `RuleVersion.overdrawing`. */
+      /**
+       * Makes `keepLocal` also grant `overdrawer`. Entries of older releases lack this field, and
+       * must replay without that role.
+       */
       readonly withOverdrawer?: true;
     };
 
 /**
- * These changes give a server more books, or change what a commit outlives. Changes of zones only
- * move leaders, or concern a zone without servers.
+ * The layout changes that need four-eyes approval, because they give a server more data or change
+ * the commit rule. Zone changes don't: they only move leaders, or concern a zone without servers.
  */
 const GUARDED_LAYOUT = ['moveUnit', 'placeUnit', 'balance', 'setKeepers', 'survive'] as const;
 export type LayoutOperation = Extract<LayoutChange, { change: (typeof GUARDED_LAYOUT)[number] }>;
 
-/** Erases the notes that these transfers have in these ledgers. The ids are in hex, with 0x. */
+/**
+ * A request to erase the notes (remittance data) of these transfers in these ledgers. The ids are
+ * in hex, with 0x.
+ */
 export interface NoteErasureOperation {
   readonly change: 'eraseNotes';
   readonly transfers: readonly string[];
   readonly ledgers: readonly number[];
 }
 
-/** Sets the horizon, also if these feeds have not read up to it. */
+/**
+ * A request to set the archive horizon, even if the change feeds in `ignoredFeeds` have not read up
+ * to it.
+ */
 export interface ArchiveOperation {
   readonly change: 'archive';
   readonly horizon: ClusterHorizon;
   readonly ignoredFeeds: readonly string[];
-  /** The days of the institutions in these ledgers are not checked. */
+  /** Ledgers whose institutions' open business days are not checked against the horizon. */
   readonly ignoredLedgers?: readonly number[];
 }
 
-/** The server that takes the approval of such an operation carries it out. */
+/**
+ * An operation that needs a second person's approval under the four-eyes rule. The server that
+ * receives the approval carries it out.
+ */
 export type Operation =
   | Extract<ClusterChange, { change: 'addServer' | 'removeServers' }>
   | LayoutOperation
@@ -59,17 +85,26 @@ export type AccessChange =
   | { readonly change: 'ask'; readonly operation: Operation }
   | { readonly change: 'approve' | 'reject' | 'close'; readonly number: number };
 
-/** The registry's log keeps this. The server that was called has checked the caller's role. */
+/**
+ * A change of access rights or approvals, as stored in the cluster registry's log. The server that
+ * took the call has already checked the caller's role.
+ */
 export interface AccessRequest {
-  /** Messages between servers may come twice and late: a grant must not outlive its revoke so. */
+  /**
+   * Idempotency key. Messages between servers may be duplicated or delayed, and a late duplicate of
+   * a grant must not undo its revoke.
+   */
   readonly id: string;
   readonly by: string;
-  /** The wall clock of the server that was called, in ms since 1970. */
+  /** Wall-clock time on the server that took the call, in ms since 1970. */
   readonly atMs: number;
   readonly change: AccessChange;
 }
 
-/** Says why this is no valid request, or null. Throws TypeError if whole fields are missing. */
+/**
+ * Returns why an access request is malformed, or null. Throws TypeError if whole fields are
+ * missing.
+ */
 export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): string | null {
   if (typeof id !== 'string' || typeof by !== 'string' || !Number.isSafeInteger(atMs)) {
     return 'it does not say who has asked, and when';
@@ -117,19 +152,22 @@ export function isLayoutOperation(asked: { readonly change: string }): asked is 
   return GUARDED_LAYOUT.some((kind) => kind === asked.change);
 }
 
-/** An approved change of the layout is requested under this id, and so is made only once. */
+/**
+ * Returns the idempotency key under which an approved layout change is requested, so that it is
+ * made only once.
+ */
 export function layoutRequestId(approvalNumber: number): string {
   return `approval-${approvalNumber}`;
 }
 
-/** Whoever asks for this must have the role. */
+/** Returns the role that a caller needs to request this change. */
 export function roleFor(asked: RightsChange | Operation): Role {
   if (asked.change === 'eraseNotes') return 'compliance';
   if (asked.change === 'rotateKeys' || asked.change === 'archive') return 'administrator';
   return isOperation(asked) ? 'operator' : 'administrator';
 }
 
-/** Whoever approves reads this, so it leaves nothing out. */
+/** Describes a request in words for its approver. The text must leave nothing out. */
 export function describe(asked: RightsChange | Operation): string {
   switch (asked.change) {
     case 'grant':

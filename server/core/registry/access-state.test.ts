@@ -54,7 +54,7 @@ it('does not pretend to close one ledger to a name that has all', () => {
   expect(ask(revoke('a', 'reader', 1))).toBe('granted_everywhere');
 });
 
-it('lets no late copy of a grant undo its revoke', () => {
+it('lets no late duplicate of a grant undo its revoke', () => {
   const { ask, held } = registry();
   ask(grant('a', 'writer'), { id: 'twice' });
   ask(revoke('a', 'writer'));
@@ -197,7 +197,7 @@ describe('four eyes', () => {
     expect(closeRequestsFor(UNTOUCHED, removal(3))).toBe(UNTOUCHED);
   });
 
-  it('tell no approver of a failure when a reject came too late to stop it', () => {
+  it('report no failure to an approver when a reject came too late to stop it', () => {
     const { ask } = start();
     ask({ change: 'ask', operation: { change: 'rotateKeys' } });
     ask(approve(1), { by: 'bob' });
@@ -213,7 +213,7 @@ describe('four eyes', () => {
   });
 });
 
-it('tells whoever approves a commit rule of its arbiter', () => {
+it('shows the arbiter to the approver of a commit rule', () => {
   const asked = { change: 'survive', survives: 'city', arbiter: 's3://bank/retail' } as const;
   expect(textOf(asked)).toContain('with the arbiter s3://bank/retail');
 });

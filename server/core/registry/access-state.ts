@@ -25,25 +25,32 @@ import {
 } from './access-change.ts';
 import type { ClusterChange } from './cluster-change.ts';
 
-/** Who may do what. Each change makes a new object, so that others can tell by its identity. */
+/**
+ * The cluster's access control state: grants, and requests that wait for four-eyes approval. It is
+ * immutable, so a change can be detected by object identity.
+ */
 export interface AccessState {
   readonly isInForce: boolean;
   readonly fourEyes: boolean;
   /**
-   * Four eyes cover every grant and revoke and the layout, and `local` counts as no person. An entry
-   * of its own sets this, so that the entries before it apply as they do in older releases.
+   * Whether four-eyes approval covers every grant, revoke and layout change, and refuses the caller
+   * `local` as a person. A separate log entry sets this, so that earlier entries replay as in older
+   * releases.
    */
   readonly isStrict: boolean;
   readonly grants: readonly Grant[];
-  /** Only the bank books on its accounts in these ledgers. A state that never had one lacks the field. */
+  /**
+   * The ledgers in which only the bank may book on the bank's accounts. Absent if no ledger was
+   * ever reserved.
+   */
   readonly reserved?: readonly number[];
   readonly approvals: readonly Approval[];
   readonly lastNumber: number;
-  /** The newest requests have their outcomes here, for when one of them comes again. */
+  /** The outcomes of the newest requests by id, so that a duplicate gets the same outcome. */
   readonly outcomes: readonly { readonly id: string; readonly outcome: AccessOutcome }[];
 }
 
-/** A request that needs a second person. */
+/** A request that needs a second person's approval (four eyes). */
 export interface Approval {
   readonly number: number;
   readonly asked: RightsChange | Operation;
@@ -63,7 +70,10 @@ export interface AccessStep {
   readonly outcome: AccessOutcome;
 }
 
-/** A registry has this very object until its first entry about rights. */
+/**
+ * The initial access state. The registry keeps this very object until its first entry about rights,
+ * so it can be compared by identity.
+ */
 export const UNTOUCHED: AccessState = {
   isInForce: false,
   fourEyes: false,
@@ -74,7 +84,10 @@ export const UNTOUCHED: AccessState = {
   outcomes: [],
 };
 
-/** All replicas come to the same result, for it depends on nothing but the log. */
+/**
+ * Applies an access request, and returns the new state and the outcome. It is deterministic, so all
+ * replicas agree, and idempotent by the request's id.
+ */
 export function applyAccess(
   before: AccessState,
   request: AccessRequest,
@@ -94,8 +107,9 @@ export function applyAccess(
 }
 
 /**
- * The entry that changes the servers also closes the requests for it. A second entry could be lost
- * with the approver's server, and leave a request waiting that can never be carried out again.
+ * Marks as done the four-eyes requests for the change of servers `made`. The log entry that makes
+ * the change does this too, because a second entry could be lost with the approver's server, and
+ * leave a request waiting that can never be carried out again.
  */
 export function closeRequestsFor(state: AccessState, made: ClusterChange): AccessState {
   const isMade = ({ asked }: Approval) =>
@@ -104,12 +118,12 @@ export function closeRequestsFor(state: AccessState, made: ClusterChange): Acces
   return closed(state, isMade);
 }
 
-/** Likewise, the entry that changes the layout closes the request that it was approved as. */
+/** Marks as done the four-eyes request that a layout change with this id carries out. */
 export function closeLayoutRequest(state: AccessState, id: string | undefined): AccessState {
   return closed(state, ({ number }) => layoutRequestId(number) === id);
 }
 
-/** Likewise, the entry that sets a horizon closes the requests for it. */
+/** Marks as done the four-eyes requests for the archive horizon whose base backup has this hash. */
 export function closeArchiveRequests(state: AccessState, baseHash: string): AccessState {
   return closed(state, ({ asked }) => 'horizon' in asked && asked.horizon.baseHash === baseHash);
 }
@@ -130,7 +144,7 @@ function decide(state: AccessState, request: AccessRequest): AccessStep {
   return isChange && isGuarded ? wait(state, change, request) : step;
 }
 
-/** Four eyes that are not strict yet cover only these changes of rights. */
+/** Whether a change of rights needs approval even under the older, non-strict four-eyes rule. */
 function isWeighty(change: RightsChange): boolean {
   return !('role' in change) || ['operator', 'administrator'].includes(change.role);
 }
@@ -156,7 +170,10 @@ function changeRights(state: AccessState, change: RightsChange): AccessStep {
   return withGrants(state, state, grants);
 }
 
-/** The new grants are of one name. Each replaces the one with its role and ledger. */
+/**
+ * Adds grants, which must all be for one name. Each replaces an existing grant with the same role
+ * and ledger.
+ */
 function withGrants(before: AccessState, state: AccessState, added: readonly Grant[]): AccessStep {
   const others = state.grants.filter((old) => added.every((one) => compare(old, one) !== 0));
   const grants = [...others, ...added].sort(compare);
@@ -177,7 +194,7 @@ function revoke(state: AccessState, change: RightsChange & { change: 'revoke' })
   const grants = state.grants.filter(
     (grant) => !isHeld(grant) || (ledgers.length > 0 && !ledgers.includes(grant.ledger)),
   );
-  // Whoever revokes one ledger must not be left believing that it is closed.
+  // Refuse, or the caller would wrongly believe that access to this ledger is gone.
   if (grants.some((grant) => isHeld(grant) && grant.ledger === ALL_LEDGERS)) {
     const text = `${name} is ${role} in all ledgers: revoke that, and grant those that are to stay`;
     return refuse(state, 'granted_everywhere', text);
@@ -187,8 +204,8 @@ function revoke(state: AccessState, change: RightsChange & { change: 'revoke' })
     const text = `${name} is the last administrator with a grant: grant the role to another first`;
     return refuse(state, 'last_administrator', text);
   }
-  // A request counts as one pair of eyes only while its asker has the role. Whoever could not have
-  // asked by their own grants may have had it from this group.
+  // A waiting request is valid only while its requester has the role. A requester whose own grants
+  // don't suffice may have had the role from this group.
   const hasLost = (one: Approval): boolean =>
     isGroup(name) ? !isCoveredByOwnGrants(one, grants) : one.askedBy === name;
   const approvals = state.approvals.filter(
@@ -211,7 +228,10 @@ function reserve(state: AccessState, change: RightsChange & { change: 'reserve' 
   return done({ ...state, reserved: reserved.sort((a, b) => a - b) }, true);
 }
 
-/** Whoever asks for the same again, as after a lost answer, gets the same number. */
+/**
+ * Queues a request for four-eyes approval. A repeat by the same requester, as after a lost
+ * response, gets the same number.
+ */
 function wait(state: AccessState, asked: Approval['asked'], request: AccessRequest): AccessStep {
   const { by: askedBy, atMs } = request;
   if (state.isStrict && askedBy === LOCAL) return refuseLocal(state, 'ask');
@@ -237,14 +257,16 @@ function settle(
   by: string,
 ): AccessStep {
   const approval = state.approvals.find((one) => one.number === number);
-  // A request may be rejected, or run out, while it is carried out. Its approver has not failed.
+  // A request may be rejected, or expire, while it is being carried out. That is no error for its
+  // approver.
   if (approval === undefined && how === 'close') return done(state, false);
   if (approval === undefined || (how === 'reject' && approval.isDone)) {
     return refuse(state, 'request_unknown', noSuchRequest(number));
   }
   const { asked, askedBy } = approval;
   if (how === 'reject') {
-    // An administrator could otherwise keep the role for ever, by being faster than the approver.
+    // An administrator could otherwise keep the role for ever, by rejecting faster than the
+    // approver approves.
     if (asked.change === 'revoke' && asked.name === by && askedBy !== by) {
       const text = `request ${number} takes a role from ${by}: somebody else must decide on it`;
       return refuse(state, 'own_request', text);
@@ -269,7 +291,10 @@ function settle(
   return step.outcome.outcome === 'refused' ? { ...step, state } : step;
 }
 
-/** Whoever has a name of their own could be `local` too, and so be both persons. */
+/**
+ * Refuses the caller `local` under four eyes: a person with a name could also call as `local`, and
+ * so be both requester and approver.
+ */
 function refuseLocal(state: AccessState, what: string): AccessStep {
   const text = `${LOCAL} can be anybody, so it does not count as a person under four eyes: ${what} with a certificate or a token`;
   return refuse(state, 'permission_denied', text);

@@ -6,9 +6,10 @@ import { encodeRegistryEntry, type RegistryEntry } from './entry.ts';
 const FIRST_TERM = 1;
 
 /**
- * Fills the empty log of a founder whose books come from a former cluster, by a restore or a
- * promotion. `books` says where those of each unit from 1 on stand. All founders get the same
- * entries, so these are committed from the start. The caller flushes.
+ * Fills the empty log of a founding server whose data comes from a predecessor cluster, by a
+ * restore or a disaster promotion. `books` has the snapshot index and term of each unit, from unit
+ * 1. All founders get the same entries, so these are committed from the start. The caller must
+ * flush.
  */
 export function beginLog(
   log: Log,

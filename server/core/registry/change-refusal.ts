@@ -8,31 +8,37 @@ import { type ServerPlace, sitesOf, type Topology } from '../topology.ts';
 import type { ChangeRefusal, ClusterChange } from './cluster-change.ts';
 
 /**
- * Only the registry's leader knows which servers answer, and whether an earlier change is complete.
+ * What only the cluster registry's leader knows when it checks a change of servers or zones: which
+ * servers respond, and whether an earlier change is complete.
  */
 export interface ClusterHealth {
   readonly isHeard: (server: ServerId) => boolean;
   /**
-   * True if the registry's own group has all the members that it should have, except for servers
+   * Whether the registry's Raft group has all the members that it should have, except for servers
    * that are away.
    */
   readonly settled: boolean;
-  /** True if the registry's group commits in one city, with an arbiter's permission. */
+  /**
+   * Whether the arbiter (tie-breaker) currently lets the registry's Raft group commit in one city
+   * instead of two.
+   */
   readonly isWaived?: boolean;
   /**
-   * True if the server votes in the registry's group, in either half of a joint configuration, or
-   * may do so through an entry that is on its way.
+   * Whether the server is a voter of the registry's Raft group, in either half of a joint
+   * configuration, or may become one through an entry in flight.
    */
   readonly mayVote: (server: ServerId) => boolean;
-  /** Each group has its voters here. */
+  /** The voter sets of all Raft groups. */
   readonly voterSets: readonly (readonly ServerId[])[];
-  /** The voters of the registry's group if the cluster had these servers. */
+  /**
+   * Returns the voters that the registry's Raft group would have if the cluster had these servers.
+   */
   readonly votersAmong: (servers: readonly ServerPlace[]) => readonly ServerId[];
 }
 
 /**
- * Decides by the registry's state alone, so that all replicas agree. The result is null if the
- * change may be made.
+ * Returns why a change of servers or zones is refused, or null. It depends only on the replicated
+ * topology, so all replicas agree.
  */
 export function refusalByState(topology: Topology, change: ClusterChange): ChangeRefusal | null {
   switch (change.change) {
@@ -97,8 +103,8 @@ function zoneRefusal({ zones }: Topology, zone: string): ChangeRefusal | null {
 }
 
 /**
- * Decides by what only the leader sees: a change may be legal and yet leave too few servers that
- * answer.
+ * Returns why a change is refused by what only the registry's leader sees, or null. A change may be
+ * valid and yet leave too few servers that respond.
  */
 export function refusalByHealth(
   topology: Topology,
@@ -107,8 +113,8 @@ export function refusalByHealth(
 ): ChangeRefusal | null {
   if (change.change === 'restoreZone') return null;
   if (change.change === 'drainZone') return drainRefusal(topology, change.zone, health);
-  // A server that waits for a vote may never get it, because it was never started or was lost with
-  // its zone.
+  // A server that is not yet a voter may never become one, because it was never started or was lost
+  // with its zone. So it can be removed even while the membership is unsettled.
   const waits = change.change === 'removeServers' && !change.ids.some((id) => health.mayVote(id));
   if (!health.settled && !waits) {
     return refusal(
@@ -131,7 +137,11 @@ export function refusalByHealth(
   return change.acceptRisk === true ? null : zoneLossRefusal(topology, left, health);
 }
 
-/** Two servers outside the first city could acknowledge in each other's place. */
+/**
+ * With an arbiter (tie-breaker), refuses to add a server outside the first city if there is one
+ * already: each could acknowledge commits in the other's place, so neither would have all. A
+ * replacement must wait until the first city commits alone.
+ */
 function farServerRefusal(
   topology: Topology,
   { zone }: ServerPlace,
@@ -151,8 +161,8 @@ function farServerRefusal(
 }
 
 /**
- * Refuses a change after which the loss of a zone would stop the cluster, if the cluster could
- * survive that now. A voter that is away now is expected back, so it counts.
+ * Refuses a removal after which the loss of a zone would stop the cluster, if the cluster could
+ * survive that now. A voter that is away is expected back, so it counts.
  */
 function zoneLossRefusal(
   { servers }: Topology,
@@ -181,7 +191,7 @@ function zoneNameOf({ servers }: Topology, server: ServerId): string | undefined
   return servers.find(({ id }) => id === server)?.zone;
 }
 
-/** Says what the answering voters lack for a quorum. */
+/** Returns text for an error message that says what the responding voters lack for a quorum. */
 function needOf(
   topology: Topology,
   voters: readonly ServerId[],
@@ -196,8 +206,8 @@ function needOf(
 }
 
 /**
- * A drained zone may be switched off. So in each group the other voters must be a quorum without
- * it, and without the zones that are drained already.
+ * Refuses to drain a zone unless each Raft group keeps a quorum without it and the zones that are
+ * already drained, because a drained zone may be switched off.
  */
 function drainRefusal(
   topology: Topology,

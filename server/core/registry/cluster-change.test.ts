@@ -101,7 +101,7 @@ describe('a change of the cluster', () => {
     expect(refusalByHealth(changed(remove(5)), remove(1), heard())).toBeNull();
   });
 
-  it('takes out who does not vote though a change is under way: it may never come to an end', () => {
+  it('removes a non-voter although a change is in flight, which may never end', () => {
     const learning = { ...heard(6), settled: false, mayVote: (id: number) => id !== 6 };
     const topology = changed(add(6));
     expect(refusalByHealth(topology, remove(6), learning)).toBeNull();

@@ -2,23 +2,26 @@ import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
 import { isAddress, isCertName } from '../address.ts';
 import type { ServerPlace, Topology } from '../topology.ts';
 
-/** An operator's change of the cluster itself. The registry's log keeps it as it is. */
+/**
+ * An operator's change of the cluster's servers, or the draining or restoring of a zone. The
+ * registry's log stores the request itself.
+ */
 export type ClusterChange =
   | { readonly change: 'addServer'; readonly server: ServerPlace }
   | {
       readonly change: 'removeServers';
       readonly ids: readonly ServerId[];
       /**
-       * Accepts that the loss of one more zone could stop the cluster afterwards. Only the leader
-       * that takes the change looks at this.
+       * Accepts that afterwards the loss of one more zone could stop the cluster. Only the leader
+       * that proposes the change reads this.
        */
       readonly acceptRisk?: boolean;
     }
-  /** No unit is led in the zone until it is restored. */
+  /** Moves all leaders out of the zone until it is restored. */
   | { readonly change: 'drainZone'; readonly zone: string }
   | { readonly change: 'restoreZone'; readonly zone: string };
 
-/** Says why a change is refused: `code` is stable, and `message` says what to do. */
+/** Why a change of servers or zones is refused: `code` is stable, and `message` says what to do. */
 export interface ChangeRefusal {
   readonly code:
     | 'member_exists'
@@ -34,7 +37,7 @@ export interface ChangeRefusal {
   readonly message: string;
 }
 
-/** The topology after a change that nothing refuses. */
+/** Returns the topology after a change, which must have passed `refusalByState`. */
 export function changedTopology(topology: Topology, change: ClusterChange): Topology {
   switch (change.change) {
     case 'addServer': {
@@ -56,7 +59,10 @@ export function changedTopology(topology: Topology, change: ClusterChange): Topo
   }
 }
 
-/** Says why this is not a valid change, or null. The sender may be of another release. */
+/**
+ * Returns why a change is malformed, or null. The sender may run another release, so its types are
+ * not trusted.
+ */
 export function changeProblem(change: ClusterChange): string | null {
   switch (change.change) {
     case 'addServer':

@@ -6,19 +6,25 @@ import type { Places, Topology } from '../topology.ts';
 import type { ClusterHealth } from './change-refusal.ts';
 
 export interface KnownMembers {
-  /** How the members of the registry's group are chosen if the cluster has these servers. */
+  /**
+   * Returns the inputs for choosing the members of the registry's Raft group, if the cluster had
+   * these servers.
+   */
   membersView(topology: Places): MembersView;
-  /** The registry's group, and each unit that is on all servers, has its membership here. */
+  /** Returns the Raft memberships of the registry, and of each unit that is on all servers. */
   memberships(): readonly Membership[];
 }
 
-/** `membership` is that of the registry's group, which this server must lead. */
+/**
+ * Collects the leader's view of the cluster's health, for checking an operator's change.
+ * `membership` is that of the registry's Raft group, which this server must lead.
+ */
 export function clusterHealthOf(
   topology: Topology,
   membership: Membership,
   known: KnownMembers,
 ): ClusterHealth {
-  // Servers that are catching up will vote, so a change is under way until then.
+  // Servers that are catching up will become voters, so a change is in progress until then.
   const viewOf = (servers: Topology['servers']) => {
     const view = known.membersView({ ...topology, servers });
     return { ...view, isCaughtUp: (id: ServerId) => !view.isAway(id) };

@@ -5,12 +5,12 @@ import type { Router } from '../peers/router.ts';
 import { CLUSTER_VERSION_MIN } from '../release.ts';
 
 export interface ClusterVersionOptions {
-  /** The highest version that this server supports. */
+  /** The highest cluster version that this server supports. */
   readonly own: number;
   readonly peers: () => readonly ServerId[];
-  /** The highest version that a peer supports; 0 while it is silent. */
+  /** Returns the highest cluster version that a peer supports, or 0 while it doesn't respond. */
   readonly versionOf: (peer: ServerId) => number;
-  /** This server's replicas. The list changes in place. */
+  /** This server's replicas. The list is mutated in place. */
   readonly units: readonly { readonly machine: { readonly ruleVersion: number } }[];
   readonly router: Pick<Router, 'request'>;
 }
@@ -18,11 +18,17 @@ export interface ClusterVersionOptions {
 export interface VersionRefusal {
   readonly code: 'release_too_old' | 'server_silent';
   readonly message: string;
-  /** This server's replicas may only lag behind the others. It is about to ask a leader. */
+  /**
+   * Whether the refusal is provisional: this server's replicas may merely lag, and it is about to
+   * ask a leader for the cluster version.
+   */
   readonly isInDoubt?: boolean;
 }
 
-/** Gives the error of a request that was refused before any of it was done. */
+/**
+ * Turns a refusal for lack of a cluster version into the error for the client, marked as having had
+ * no effect. Returns null for null.
+ */
 export function tooOldError(refusal: VersionRefusal | null): EvenkeelError | null {
   if (refusal === null) return null;
   const [code, text] = refusal.isInDoubt
@@ -31,20 +37,20 @@ export function tooOldError(refusal: VersionRefusal | null): EvenkeelError | nul
   return new EvenkeelError(code, text, { nothingDone: true });
 }
 
-/** A server asks for the cluster's version at most this often. */
+/** Minimum interval between a server's requests for the cluster version. */
 const ASK_MS = 1_000;
 const NO_WORDS = new Uint32Array(0);
 
 /**
- * Tells whether all servers support a cluster version. This is the only such check: whatever a
- * server of the previous release could not read or answer must pass `supports` first.
+ * The feature gate for rolling upgrades: whether all servers support a cluster version. Anything
+ * that a server of the previous release could not read or answer must pass `supports` first.
  *
  * A silent server may come back as the previous release, so it holds the version back. Once a unit
- * has adopted a version no server can go back, because leaders adopt only what passes here.
+ * has adopted a version, no server can go back, because leaders adopt only what passes here.
  */
 export class ClusterVersion {
   readonly #options: ClusterVersionOptions;
-  /** The highest version that a unit on another server is known to have adopted. */
+  /** The highest cluster version that a unit on another server is known to have adopted. */
   #adopted: number = CLUSTER_VERSION_MIN;
   #askDueMs = 0;
   #isInDoubt = true;
@@ -54,7 +60,7 @@ export class ClusterVersion {
     this.#options = options;
   }
 
-  /** The highest version that all servers are known to support. */
+  /** The highest cluster version that all servers are known to support. */
   get current(): number {
     const { own, peers, versionOf, units } = this.#options;
     let adopted = this.#adopted;
@@ -67,7 +73,10 @@ export class ClusterVersion {
     return this.current >= version;
   }
 
-  /** Gives null if the version is supported. `what` names the request's field and the feature. */
+  /**
+   * Returns why the cluster version is not supported, or null if it is. `what` names the request's
+   * field and the feature, for the message.
+   */
   refusal(version: number, what: string): VersionRefusal | null {
     if (this.supports(version)) return null;
     const { peers, versionOf } = this.#options;
@@ -85,8 +94,9 @@ export class ClusterVersion {
   }
 
   /**
-   * Call this every step. A server learns here what the units have adopted if it has no replicas, or
-   * if it has refused a request for a silent server: its own replicas may be empty, or cut off.
+   * Asks a leader which cluster version the units have adopted, if this server has no replicas, or
+   * has refused a request because of a silent server: its own replicas may be empty or cut off.
+   * Call it in every event-loop iteration.
    */
   tick(nowMs: number): void {
     const { own, units, router } = this.#options;

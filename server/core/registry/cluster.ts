@@ -4,8 +4,8 @@ import { isRemote, type Site, type SiteOf, sitesOf, type Topology } from '../top
 import type { RegistryState } from './state.ts';
 
 /**
- * The cluster as this server knows it: from the registry, or from the configuration while the
- * registry is unknown.
+ * The cluster's topology as this server knows it: from the replicated registry, or from the
+ * configuration until the registry has one.
  */
 export class Cluster {
   readonly #self: ServerId;
@@ -13,7 +13,7 @@ export class Cluster {
   readonly #registry: RegistryState;
   #servers: Topology['servers'] = [];
   #peers: readonly ServerId[] = [];
-  /** Consensus knows a zone or city by the place of its name in this list. */
+  /** Interned names of zones and cities. Consensus identifies each by its index in this list. */
   readonly #names: string[] = [];
 
   constructor(self: ServerId, configured: Topology, registry: RegistryState) {
@@ -27,7 +27,7 @@ export class Cluster {
   }
 
   /**
-   * All servers but this one. The list stays the same object as long as the servers don't change.
+   * All servers except this one. The array keeps its identity as long as the servers don't change.
    */
   get peers(): readonly ServerId[] {
     const { servers } = this.topology;
@@ -44,8 +44,9 @@ export class Cluster {
       : this.#registry.siteOf(server);
 
   /**
-   * A leader whose registry lags may have a voter that it does not know; such a voter never counts
-   * as a second zone for a commit.
+   * Returns the number of a server's zone, for consensus, or UNKNOWN_ZONE. A leader whose registry
+   * lags may have a voter that it doesn't know, which then never counts as a second zone for a
+   * commit.
    */
   zoneOf(server: ServerId): number {
     return this.#numberOf('zone', server);

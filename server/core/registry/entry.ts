@@ -9,14 +9,20 @@ import type { Former } from './former.ts';
 import type { ClusterHorizon } from './horizon.ts';
 
 /**
- * A command of the registry's log. The first one is a topology; later ones add ledgers, and change
- * the cluster, its rights and its layout.
+ * A command in the cluster registry's log. The first one has the topology; later ones add ledgers,
+ * and change servers, rights and layout.
  */
 export type RegistryEntry =
   | { readonly entry: 'topology'; readonly topology: Topology }
-  /** A release that knows no rights ends at this kind, where it would pass over a mere field. */
+  /**
+   * A first entry with access control enabled. It is a separate kind so that a release without
+   * access control stops here, where it would ignore an unknown field.
+   */
   | { readonly entry: 'topologyWithRights'; readonly topology: Topology }
-  /** The first entry of a cluster that a promotion has founded. `formers` are oldest first. */
+  /**
+   * The first entry of a cluster that a disaster promotion founded. `formers` are its predecessors,
+   * oldest first.
+   */
   | {
       readonly entry: 'succession';
       readonly topology: Topology;
@@ -26,27 +32,31 @@ export type RegistryEntry =
       readonly feeds?: readonly FeedMark[];
     }
   | { readonly entry: 'access'; readonly request: AccessRequest }
-  /** From here on four eyes cover all grants and the layout (access-state.ts). */
+  /** From this entry on, four-eyes approval covers all grants and the layout (access-state.ts). */
   | { readonly entry: 'strictFourEyes' }
   | { readonly entry: 'layout'; readonly revision: Revision }
-  /** All units are to adopt this horizon. */
+  /** Sets the archive horizon, which all units then adopt. */
   | { readonly entry: 'horizon'; readonly horizon: ClusterHorizon }
   | { readonly entry: 'feed'; readonly mark: FeedMark }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
-  /** Adds a ledger with a currency code, or gives it one. */
+  /** Adds a ledger that has a currency code, or adds the code to an existing ledger. */
   | { readonly entry: 'currency'; readonly ledger: LedgerDefinition }
   | { readonly entry: 'cluster'; readonly change: ClusterChange };
 
 /**
- * The first entry of a cluster with spare units is stored inside this one. A release that knows none
- * ends at this kind, where it would pass over a mere field and look for accounts in the wrong units.
+ * Wraps the first registry entry of a cluster with spare (nearly empty) units. A release without
+ * spare units stops at this unknown kind, where it would ignore an unknown field and look for
+ * accounts in the wrong units.
  */
 interface WithSpareUnits {
   readonly entry: 'withSpareUnits';
   readonly first: RegistryEntry;
 }
 
-/** An entry always gives the same bytes: only known fields are written, in a fixed order. */
+/**
+ * Encodes a registry entry as JSON. Topologies, ledgers and changes of servers are canonical: only
+ * known fields are written, in a fixed order.
+ */
 export function encodeRegistryEntry(entry: RegistryEntry): Uint8Array {
   const plain = plainEntry(entry);
   const hasSpareUnits = 'topology' in plain && (plain.topology.spareUnits ?? 0) > 0;
@@ -109,8 +119,8 @@ const KNOWN: readonly string[] = [
 ];
 
 /**
- * Throws `registry_entry_unknown` for an entry that this release can't read. Skipping it would
- * leave this server with another registry than the others.
+ * Decodes a registry entry. Throws `registry_entry_unknown` for a kind that this release doesn't
+ * know, because skipping it would make this replica diverge.
  */
 export function decodeRegistryEntry(payload: Uint8Array): RegistryEntry {
   const stored = JSON.parse(new TextDecoder().decode(payload)) as RegistryEntry | WithSpareUnits;

@@ -13,7 +13,10 @@ import { horizonAt } from './testing/horizon.ts';
 
 const DAY_MS = 86_400_000;
 
-/** Gives the marks that get an entry, of a feed that reports every minute for three days. */
+/**
+ * Returns the progress reports that get a log entry, for a feed that reports every minute for 3
+ * days.
+ */
 function logged(beforeMsAt: (nowMs: number, minute: number) => number): FeedMark[] {
   const marks: FeedMark[] = [];
   for (let minute = 0; minute < 3 * 1_440; minute += 1) {
@@ -74,7 +77,7 @@ it.each([
   expect(feedOwners(GRANTS)(feed)).toBe(prefix);
 });
 
-it('a caller gets a part of the names, and keeps those that it has beyond it', () => {
+it('a caller gets a quota of feed names, and keeps those that it has beyond it', () => {
   const codeOf = (name: string, count: number) => {
     const feeds = Array.from({ length: count }, (_, i) => ({
       name: `cert:ann/${i}`,

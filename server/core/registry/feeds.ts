@@ -2,23 +2,29 @@ import { type Grant, LOCAL, nameProblem } from '../access/grant.ts';
 import { FEEDS_MAX, FEEDS_PER_CALLER_MAX } from '../limits.ts';
 import type { ClusterHorizon, HorizonRefusal } from './horizon.ts';
 
-/** How far a feed's target has come. The registry stores it, so that no horizon passes the feed. */
+/**
+ * How far a change feed has delivered events to its target. The cluster registry stores it, so that
+ * archiving doesn't delete rows that the feed still needs.
+ */
 export interface FeedMark {
-  /** It begins with the `feedPrefix` of the caller that has reported it. */
+  /** The feed's name, which begins with the `feedPrefix` of the caller that reported it. */
   readonly name: string;
-  /** The target has all events from before this time, in ms since 1970. */
+  /** The time before which the feed's target has all events, in ms since 1970. */
   readonly beforeMs: number;
-  /** The wall clock of the server that the feed told. */
+  /** Wall-clock time of the report on the server that received it, in ms since 1970. */
   readonly atMs: number;
 }
 
 export interface FeedReport {
   readonly mark: FeedMark;
-  /** A smaller change than this is not worth an entry. */
+  /** The least progress, in ms, that is worth an entry in the registry's log. */
   readonly stepMs: number;
 }
 
-/** Servers report under this name how far backups have come. No caller can give an empty name. */
+/**
+ * The feed name under which servers report the progress of backups. It can't clash, because no
+ * caller can use an empty name.
+ */
 export const BACKUP_FEED = '';
 
 export function feedPrefix(caller: string): string {
@@ -26,8 +32,8 @@ export function feedPrefix(caller: string): string {
 }
 
 /**
- * Gives a function that tells the prefix of the caller to whom a feed belongs. Names of callers may have
- * slashes too, so the longest one with a grant counts.
+ * Returns a function that maps a feed's name to the prefix of the caller that owns it. Callers'
+ * names may contain slashes too, so the longest prefix that has a grant wins.
  */
 export function feedOwners(grants: readonly Pick<Grant, 'name'>[]): (feed: string) => string {
   const granted = new Set(grants.map(({ name }) => name));
@@ -38,7 +44,10 @@ export function feedOwners(grants: readonly Pick<Grant, 'name'>[]): (feed: strin
   };
 }
 
-/** Refuses a new name for which its caller has no room. A known feed may always report. */
+/**
+ * Refuses a new feed name if its caller, or the cluster, has the maximum number of feeds. An
+ * existing feed may always report.
+ */
 export function feedRefusal(
   name: string,
   marks: readonly FeedMark[],
@@ -54,14 +63,18 @@ export function feedRefusal(
   return { code: 'too_many_feeds', message };
 }
 
-/** The time counts and not the last rows, because erasures after these go too. */
+/**
+ * Whether the archive horizon has passed a feed's progress. It compares with the horizon's time and
+ * not its last rows, because note erasures after those rows are archived too.
+ */
 export function isBehind({ beforeMs }: FeedMark, horizon: ClusterHorizon | null): boolean {
   return horizon !== null && BigInt(horizon.time) >= BigInt(beforeMs) * 1_000_000n;
 }
 
 /**
- * Feeds report every second, but the registry's log is never compacted. So a feed that keeps up gets
- * an entry for each step, and one that catches up gets one whenever it has halved its lag.
+ * Whether a feed's progress report should be logged. Feeds report every second, but the registry's
+ * log is never compacted. So a feed that keeps up gets an entry every `stepMs`, and one that
+ * catches up gets one whenever it has halved its lag.
  */
 export function isWorthAnEntry({ mark, stepMs }: FeedReport, known: FeedMark | undefined): boolean {
   if (known === undefined) return true;
@@ -70,7 +83,10 @@ export function isWorthAnEntry({ mark, stepMs }: FeedReport, known: FeedMark | u
   return gainMs < -stepMs && mark.atMs - known.atMs >= stepMs / 24;
 }
 
-/** Says why this is no valid report, or null. Throws TypeError if the mark is missing. */
+/**
+ * Returns why a feed's progress report is malformed, or null. Throws TypeError if `mark` is
+ * missing.
+ */
 export function feedReportProblem({ mark, stepMs }: FeedReport): string | null {
   const areTimes = [mark.beforeMs, mark.atMs, stepMs].every(Number.isSafeInteger);
   return areTimes && typeof mark.name === 'string' ? null : 'no report of a feed';

@@ -1,17 +1,30 @@
-/** A cluster that this one has succeeded by a promotion. The registry stores this as JSON. */
+/**
+ * A predecessor cluster, which this one replaced in a disaster promotion. The registry stores this
+ * as JSON.
+ */
 export interface Former {
   readonly clusterId: string;
-  /** As `Cut.resendFrom`, in decimal digits. */
+  /**
+   * The timestamp (ns, in decimal digits) from which clients must resend what the predecessor
+   * acknowledged.
+   */
   readonly resendFrom: string;
-  /** Nothing that the former cluster acknowledged is lost. */
+  /** Whether everything that the predecessor cluster acknowledged survived the promotion. */
   readonly isLossless: boolean;
   /**
-   * For each unit from 1 on, a timestamp in decimal digits up to which both clusters have the same
-   * events. That is the cut's if nothing is lost, and else that of the last commit that was known.
+   * For each unit from 1 on, the timestamp (in decimal digits) up to which both clusters have the
+   * same events: that of the last kept entry if nothing was lost, and otherwise that of the last
+   * known commit.
    */
   readonly events: readonly string[];
-  /** Its other servers listened for peers here, and are told there that they are superseded. */
+  /**
+   * The peer addresses of the predecessor's other servers, where they are notified that they are
+   * superseded.
+   */
   readonly peerAddresses: readonly string[];
-  /** What they are told, signed with the former cluster's secret. */
+  /**
+   * The notice to the predecessor's servers that they are superseded, signed with that cluster's
+   * audit secret.
+   */
   readonly notice: string;
 }

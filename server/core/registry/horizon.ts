@@ -9,8 +9,9 @@ import {
 import { isoTime } from '../iso-time.ts';
 
 /**
- * The horizon of all units (ledger/horizon.ts), as JSON: a base in a backup states it, the registry
- * stores it, and cuts carry it. Timestamps are in decimal digits, and hashes in hex.
+ * The archive horizon of all units (the point up to which transfers are archived; see
+ * ledger/horizon.ts), as JSON. A base backup states it, the cluster registry stores it, and backup
+ * increments (cuts) carry it. Timestamps are in decimal digits, and hashes in hex.
  */
 export interface ClusterHorizon {
   readonly epoch: number;
@@ -18,9 +19,12 @@ export interface ClusterHorizon {
   readonly idsFromMs: number;
   readonly idsToMs: number;
   readonly rules: readonly (Omit<KeepRule, 'since'> & { readonly since: string })[];
-  /** Unit 1 comes first. */
+  /**
+   * For each unit from 1 on, the timestamp of its last row at the horizon, and the Merkle root of
+   * its audit log there.
+   */
   readonly units: readonly { readonly row: string; readonly root: string }[];
-  /** The SHA-256 of the manifest of the base that states this horizon. */
+  /** The SHA-256 of the manifest of the base backup that states this horizon. */
   readonly baseHash: string;
 }
 
@@ -29,7 +33,7 @@ export interface HorizonRefusal {
   readonly message: string;
 }
 
-/** The part that this unit adopts. */
+/** Returns one unit's part of the cluster's archive horizon. */
 export function horizonOfUnit(horizon: ClusterHorizon, unit: number): Horizon {
   const { row, root } = horizon.units[unit - 1]!;
   return Horizon.of({
@@ -41,7 +45,10 @@ export function horizonOfUnit(horizon: ClusterHorizon, unit: number): Horizon {
   });
 }
 
-/** One of the rules keeps all the accounts and codes that `wanted` has. */
+/**
+ * Whether a single one of the keep rules (exemptions from archiving) includes all the accounts and
+ * codes of `wanted`.
+ */
 export function covers(
   rules: readonly Omit<KeepRule, 'since'>[],
   wanted: Omit<KeepRule, 'since'>,
@@ -60,7 +67,10 @@ export function timeText(ns: string | bigint): string {
   return isoTime(Number(BigInt(ns) / 1_000_000n));
 }
 
-/** Says why this is no valid horizon, or null. Throws TypeError if whole fields are missing. */
+/**
+ * Returns why an archive horizon is malformed, or null. Throws TypeError if whole fields are
+ * missing.
+ */
 export function horizonProblem(horizon: ClusterHorizon): string | null {
   const { epoch, time, idsFromMs, idsToMs, rules, units, baseHash } = horizon;
   const isTime = (text: string): boolean => /^\d{1,19}$/.test(text) && BigInt(text) < 2n ** 63n;
@@ -82,7 +92,10 @@ export function horizonProblem(horizon: ClusterHorizon): string | null {
   return `rules: at most ${KEEP_RULES_MAX}, each with a range of accounts and one of codes`;
 }
 
-/** Refuses a horizon that can't follow the registry's. The same one again is fine. */
+/**
+ * Returns why an archive horizon can't follow the `previous` one, or null. Repeating the same
+ * horizon is allowed.
+ */
 export function horizonRefusal(
   horizon: ClusterHorizon,
   former: ClusterHorizon | null,
@@ -107,7 +120,7 @@ export function tooNearRefusal(ms: number, nowMs: number, days: number): Horizon
   return { code: 'horizon_too_near', message };
 }
 
-/** Says why a unit would not adopt this horizon, or null. */
+/** Returns why a unit would not adopt this archive horizon after `previous`, or null. */
 export function unitRefusal(horizon: Horizon, former: Horizon | null): HorizonRefusal | null {
   if (former === null || horizon.follows(former)) return null;
   if (horizon.words.join() === former.words.join()) return null;

@@ -3,21 +3,22 @@ import { isoScale } from '../../../proto/iso-4217.ts';
 import type { LedgerDefinition } from '../topology.ts';
 
 /**
- * At scale 18, 2^128 minor units still leave 20 digits before the point, and nobody uses finer
- * parts.
+ * Maximum decimal places of a ledger's amounts. At 18, a u128 still has 20 digits before the point,
+ * and no currency is finer.
  */
 export const LEDGER_SCALE_MAX = 18;
 export const LEDGER_NAME_CHARACTERS_MAX = 32;
 const U32_MAX = 0xffff_ffff;
 /**
- * A name is printable, in any script, and has no space at either end, where nobody would see it.
+ * A valid ledger name: printable characters of any script, with no space at either end, where it
+ * would be invisible.
  */
 const NAME =
   /^[\p{L}\p{M}\p{N}\p{P}\p{S}](?:[\p{L}\p{M}\p{N}\p{P}\p{S} ]*[\p{L}\p{M}\p{N}\p{P}\p{S}])?$/u;
 
 /**
- * Says what is wrong with a ledger's definition, beginning with the field, or null. It matters
- * because a ledger can't be changed later.
+ * Validates a ledger's definition, which can't be changed later. Returns an error text that begins
+ * with the field's name, or null.
  */
 export function ledgerProblem(definition: LedgerDefinition): string | null {
   const { ledger, currency, scale } = definition;
@@ -51,15 +52,15 @@ function codeProblem({ currency, scale, currencyCode }: LedgerDefinition): strin
 }
 
 /**
- * These letters of other scripts look like the Latin ones below them. Capitals are compared as
- * small letters.
+ * Cyrillic and Greek homoglyphs of the letters at the same positions in LATIN. Names are
+ * lower-cased first, so these also stand for look-alike capitals.
  */
 const LOOK_ALIKES = 'авекмнорстухіјѕαβεζηικμνορτυχ';
 const LATIN = 'abekmhopctyxijsabezhikmnoptyx';
 
 /**
- * Two names count as the same if people can't tell them apart: `eur` is EUR, and so is any spelling
- * that differs only in its code points.
+ * Normalizes a ledger's name, so that names that look alike compare equal: it ignores case,
+ * invisible characters and homoglyphs, so `eur` is EUR.
  */
 export function comparableName(currency: string): string {
   const visible = currency.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '');
@@ -71,12 +72,17 @@ export function comparableName(currency: string): string {
     .normalize('NFKC');
 }
 
-/** A name of digits alone means the ledger of that number, which may be added later. */
+/**
+ * Whether a ledger name has only digits. Such a name would be mistaken for the ledger of that
+ * number, which may be added later.
+ */
 export function isNumberText(name: string): boolean {
   return /^\p{Nd}*$/u.test(comparableName(name));
 }
 
-/** A definition without a currency code agrees with any code. */
+/**
+ * Whether two definitions describe the same ledger. One without a currency code matches any code.
+ */
 export function isSameLedger(a: LedgerDefinition, b: LedgerDefinition): boolean {
   const isSameCode = (a.currencyCode ?? b.currencyCode) === (b.currencyCode ?? a.currencyCode);
   return a.ledger === b.ledger && a.currency === b.currency && a.scale === b.scale && isSameCode;

@@ -5,8 +5,8 @@ import { decodeRegistryEntry } from './entry.ts';
 import { RegistryState } from './state.ts';
 
 /**
- * Replays what was committed in earlier runs. The result has no topology if this server has yet to
- * hear of it.
+ * Rebuilds the cluster registry's state from the committed entries in the local log. The state has
+ * no topology if this server has not received the first entry yet.
  */
 export function replayCommitted(log: Log): { state: RegistryState; index: number } {
   const unit = log.unit(REGISTRY_UNIT);
@@ -19,10 +19,15 @@ export function replayCommitted(log: Log): { state: RegistryState; index: number
   return { state, index: last };
 }
 
-/** The registry has no books to wait for, so this machine is always ready. */
+/**
+ * Adapts the cluster registry to the state machine interface of a Raft group. The registry has no
+ * storage but its log, so it is always ready and never installs a snapshot.
+ */
 export class RegistryStateMachine {
   readonly ready = true;
-  /** The log is replayed from its start, and has all memberships. */
+  /**
+   * No stored Raft membership: the log is replayed from its start, and contains all memberships.
+   */
   readonly membership = null;
   readonly #applyEntry: (entry: Entry) => void;
   #index = 0;

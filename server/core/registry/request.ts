@@ -10,8 +10,8 @@ import { horizonProblem } from './horizon.ts';
 import { ledgerProblem } from './ledger-definition.ts';
 
 /**
- * A ledger is its number, its scale and the length of its name in bytes. The name follows, filled
- * up to whole words with zeros. The three bytes above the scale have the currency code, or zeros.
+ * The u32 words before the name in an encoded ledger: its number; its scale (1 byte) and currency
+ * code (3 bytes, or zeros); and the name's length in bytes. The name is zero-padded to whole words.
  */
 const HEADER_WORDS = 3;
 const WORD_BYTES = 4;
@@ -37,7 +37,9 @@ export function encodeLedgers(ledgers: readonly LedgerDefinition[]): Uint32Array
   return words;
 }
 
-/** Throws RangeError or TypeError if the words are no list of ledgers. */
+/**
+ * Decodes the output of `encodeLedgers`. Throws RangeError or TypeError if the words are malformed.
+ */
 export function decodeLedgers(words: Uint32Array): LedgerDefinition[] {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   const ledgers: LedgerDefinition[] = [];
@@ -59,8 +61,8 @@ export function decodeLedgers(words: Uint32Array): LedgerDefinition[] {
 }
 
 /**
- * Says why a peer's request to the registry must not be taken, or null. The sender may be broken or
- * of another release.
+ * Returns why a peer's request to the cluster registry is malformed, or null. The sender may be
+ * faulty, or run another release.
  */
 export function registryRequestProblem({ kind, body }: RequestMessage): string | null {
   switch (kind) {

@@ -161,7 +161,7 @@ describe('a configuration held against the registry', () => {
 describe("the registry's layout", () => {
   const layout = (revision: Revision): RegistryEntry => ({ entry: 'layout', revision });
 
-  it('names for each unit the last entry that bears on its members', () => {
+  it('names for each unit the last entry that affects its members', () => {
     const { state } = registry(
       layout({ keepers: [1, 2], placements: [1, 2].map((unit) => ({ unit, servers: [1, 2, 3] })) }),
       layout({ placements: [{ unit: 1, servers: [1, 2, 4] }] }),
@@ -177,7 +177,7 @@ describe("the registry's layout", () => {
     expect(['a', 'b'].map((id) => state.hasMade(id))).toEqual([true, false]);
   });
 
-  it('spreads only a cluster that was founded with more servers than copies', () => {
+  it('spreads only a cluster that was founded with more servers than replicas per unit', () => {
     const isDue = (topology: Topology, ...later: RegistryEntry[]) => {
       const state = new RegistryState();
       [{ entry: 'topology', topology } as const, ...later].forEach(

@@ -31,42 +31,53 @@ import type { Former } from './former.ts';
 import { type ClusterHorizon, horizonRefusal } from './horizon.ts';
 import { comparableName, isNumberText, isSameLedger } from './ledger-definition.ts';
 
-/** Possible outcomes when a ledger is to be added. */
+/** The outcomes of a request to add a ledger. */
 export const LedgerOutcome = {
   created: 1,
-  /** The ledger was there already, as requested. */
+  /** The ledger already exists, with the requested definition. */
   exists: 2,
-  /** The number belongs to a ledger with another definition. */
+  /** A ledger with this number exists, with a different definition. */
   differs: 3,
-  /** There are as many ledgers as there may be. */
+  /** The cluster has the maximum number of ledgers. */
   full: 4,
   /** A ledger with another number has this name. */
   nameTaken: 5,
-  /** The ledger was there without a currency code, and gets the one that is asked for. */
+  /** The ledger existed without a currency code, and gets the requested one. */
   codeAdded: 6,
-  /** A server may be unable to read a currency code. The refusal follows as JSON. */
+  /**
+   * Sent only by a leader of an earlier release, if some server could not read a currency code. The
+   * refusal follows in the response, as JSON.
+   */
   refused: 7,
 } as const;
 
 /**
- * Holds what the registry's log adds up to: the cluster with its changes, its rights, and its
- * ledgers, which are only ever added.
+ * The cluster registry's state machine: the topology, access rights, ledgers, archive horizon and
+ * feed positions that result from its Raft log. Ledgers are only ever added.
  */
 export class RegistryState {
-  /** The list of ledgers in here may be out of date; it is rebuilt when somebody asks. */
+  /**
+   * The topology, whose list of ledgers may be stale. The getter `topology` rebuilds that lazily.
+   */
   #topology: Topology | null = null;
   #areLedgersStale = false;
   #slotOwners: Uint16Array | null = null;
   #ledgers = new Map<number, LedgerDefinition>();
-  /** Removed servers stay in this map, because they vote until their groups have let them go. */
+  /**
+   * The zone and city of each server. Removed servers stay, because they vote until their Raft
+   * groups have dropped them.
+   */
   readonly #sites = new Map<ServerId, Site>();
   #access = UNTOUCHED;
   #formers: readonly Former[] = [];
   #horizon: ClusterHorizon | null = null;
   #feeds: readonly FeedMark[] = [];
-  /** The last entry that changed the servers, or the commit rule, has this index. */
+  /** The log index of the last entry that changed the servers or the commit rule. */
   #serversIndex = 0;
-  /** Each placed unit has the index of the last entry that changed who is to hold it, and how. */
+  /**
+   * For each unit with a placement, the log index of the last entry that changed its servers,
+   * voters or commit rule.
+   */
   readonly #placedIndexes = new Map<number, number>();
   #layoutRequests: readonly string[] = [];
   #isSpreadDue = false;
@@ -75,31 +86,37 @@ export class RegistryState {
     return this.#access;
   }
 
-  /** The clusters that this one has succeeded, oldest first. */
+  /** The predecessor clusters that this one replaced by disaster promotions, oldest first. */
   get formers(): readonly Former[] {
     return this.#formers;
   }
 
-  /** All units are to adopt this horizon; null if nothing is archived. */
+  /** The archive horizon that all units are to adopt, or null if nothing is archived. */
   get horizon(): ClusterHorizon | null {
     return this.#horizon;
   }
 
-  /** Feeds that a horizon has passed are forgotten. */
+  /**
+   * The reported progress of change feeds. A feed is forgotten once the archive horizon has passed
+   * it.
+   */
   get feeds(): readonly FeedMark[] {
     return this.#feeds;
   }
 
-  /** Tells what `apply` would make of the request, or has made of it. Nothing changes. */
+  /**
+   * Returns the state and outcome that applying the request would give, or the recorded outcome if
+   * it was applied. Changes nothing.
+   */
   tryAccess(request: AccessRequest): AccessStep {
     return applyAccess(this.#access, request, (ledger) => this.#ledgers.has(ledger));
   }
 
-  /** This is null before the first entry. */
+  /** The cluster's topology, or null before the first entry is applied. */
   get topology(): Topology | null {
     if (this.#topology !== null && this.#areLedgersStale) {
       this.#areLedgersStale = false;
-      // Numbers are unique, so the order of insertion decides nothing.
+      // Ledger numbers are unique, so the result doesn't depend on insertion order.
       const ledgers = [...this.#ledgers.values()].toSorted((a, b) => a.ledger - b.ledger);
       this.#topology = { ...this.#topology, ledgers };
     }
@@ -110,15 +127,21 @@ export class RegistryState {
     return this.#slotOwners;
   }
 
-  /** The server may be a former member. */
+  /** Returns a server's zone and city, also for a removed server. */
   readonly siteOf: SiteOf = (server) => this.#sites.get(server);
 
-  /** The index of the last entry that bears on the unit's members; 0 if there is none. */
+  /**
+   * Returns the log index of the last entry that affects the unit's Raft members, or 0 if there is
+   * none.
+   */
   decisionIndex(unit: number): number {
     return this.#placedIndexes.get(unit) ?? this.#serversIndex;
   }
 
-  /** True while a cluster that was founded with more servers than copies has all units on all. */
+  /**
+   * Whether the first placement is still due: the cluster was founded with more servers than
+   * replicas per unit, and all units are still on all servers.
+   */
   get isSpreadDue(): boolean {
     return this.#isSpreadDue;
   }
@@ -156,7 +179,10 @@ export class RegistryState {
     return this.#ledgers.get(number);
   }
 
-  /** The outcome that `apply` would give. Only `created` and `codeAdded` change the state. */
+  /**
+   * Returns the LedgerOutcome of adding this ledger, without adding it. Only `created` and
+   * `codeAdded` would change the state.
+   */
   outcomeOf(ledger: LedgerDefinition): number {
     const known = this.#ledgers.get(ledger.ledger);
     if (known !== undefined) {
@@ -168,8 +194,9 @@ export class RegistryState {
   }
 
   /**
-   * The ledger with another number that has this name, or that the name would be taken for. Only a
-   * leader asks this, before it proposes. `apply` accepts whatever the log holds, because older
+   * Returns the ledger with another number whose name could be confused with the requested one, or
+   * undefined. A name that is another, unused ledger number returns the request itself. Only the
+   * leader checks this, before it proposes. `apply` accepts whatever the log holds, because older
    * releases allowed more names, and an existing ledger must never disappear.
    */
   ledgerNamedLike(asked: LedgerDefinition): LedgerDefinition | undefined {
@@ -183,7 +210,9 @@ export class RegistryState {
     );
   }
 
-  /** A change that an earlier one has ruled out does nothing. */
+  /**
+   * Applies a change of servers or zones. It has no effect if an earlier entry has made it invalid.
+   */
   #change(topology: Topology, change: ClusterChange, index: number): number {
     if (refusalByState(topology, change) !== null) return LedgerOutcome.differs;
     this.#topology = changedTopology(topology, change);
@@ -200,7 +229,10 @@ export class RegistryState {
     return LedgerOutcome.created;
   }
 
-  /** A second topology, proposed by a leader that did not know of the first, changes nothing. */
+  /**
+   * Applies a log entry, and returns a LedgerOutcome. A second topology, proposed by a leader that
+   * did not know of the first, changes nothing.
+   */
   apply(entry: RegistryEntry, index: number): number {
     if ('topology' in entry) {
       if (this.#topology !== null) return LedgerOutcome.exists;
@@ -246,9 +278,9 @@ export class RegistryState {
 }
 
 /**
- * Throws `topology_differs` if a server is configured for another cluster than the registry holds.
- * Servers and ledgers come and go through the registry's log, so only those that both know must
- * agree. The configured zones only seed a new cluster.
+ * Throws `topology_differs` if a server's configuration contradicts the cluster registry. Servers
+ * and ledgers are added through the registry's log, so only those that both know must agree. The
+ * configured zones only seed a new cluster.
  */
 export function checkConfigured(state: RegistryState, configured: Topology): void {
   const { topology } = state;
@@ -269,7 +301,7 @@ export function checkConfigured(state: RegistryState, configured: Topology): voi
   }
 }
 
-/** Lists the ledgers that are configured, but that nobody has added. */
+/** Lists the ledgers that are in the configuration but not in the cluster registry. */
 export function missingLedgers(state: RegistryState, configured: Topology): LedgerDefinition[] {
   return configured.ledgers.filter(({ ledger }) => state.ledger(ledger) === undefined);
 }

@@ -105,8 +105,8 @@ export class ModelUnit implements Source {
   }
 
   /**
-   * Rows of all legs that touch the account, oldest first, each with the account's balances after
-   * it.
+   * Returns the rows of all kinds that touch the account, oldest first, each with the account's
+   * balances after it.
    */
   historyOf(handle: number): { row: Uint32Array; after: FourBalances }[] {
     return this.booked.flatMap(({ row, debitAfter, creditAfter }) => {
