@@ -9,22 +9,31 @@ const PAGE_STATES = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_STATES - 1;
 const UNIT_SHIFT = 16;
 
-/** A state is as long as a transfer's record, whose copy is three times as fast as a loop. */
+/**
+ * Copies one account state. It has the length of a transfer record, so it reuses that unrolled
+ * copy, which is 3 times as fast as a loop.
+ */
 export const copyState: typeof STATE_WORDS extends typeof RECORD_WORDS ? typeof copyRecord : never =
   copyRecord;
 
-/** A unit's accounts are numbered, and each has a state. */
+/**
+ * The audit log's in-memory state (balances, posting count, hash chain head) of every account of a
+ * unit. Accounts are numbered from 0 in order of creation.
+ */
 export class AccountStates {
   readonly #index: IdIndex;
   readonly #pages: Uint32Array[] = [];
-  /** Each account has a bit here, which is set if it has changed since `takeChanged`. */
+  /** Bitmap by account number: the accounts that have changed since the last `takeChanged`. */
   #changed = new Int32Array(PAGE_STATES / 32);
   #changedCount = 0;
   #count = 0;
-  /** The compiler would drop reads that only fill the cache, so their result goes here. */
+  /** Sink for the results of prefetching reads, which the compiler would otherwise drop. */
   touched = 0;
 
-  /** Ids are hashed with the seed: who doesn't know it can't choose ids that collide. */
+  /**
+   * `hashSeed` seeds the hash table of ids, so that whoever doesn't know it can't choose ids that
+   * collide.
+   */
   constructor(hashSeed: number) {
     this.#index = new IdIndex(hashSeed);
   }
@@ -38,9 +47,9 @@ export class AccountStates {
   }
 
   /**
-   * Replaces each of the first `count` hashes by the number of an account whose id has it, nearly
-   * always the one that is meant, or by -1, and brings these states into the cache. Memory is slow
-   * to answer, but answers many reads at once, so each step is a short loop over all hashes.
+   * Prefetches account states into the CPU cache. Replaces each of the first `count` id hashes by
+   * the number of an account with that hash (nearly always the right one), or by -1 if there is
+   * none. Each step is a short loop over all hashes, so that the cache misses overlap.
    */
   lookAhead(hashes: Int32Array, count: number): void {
     const index = this.#index;
@@ -56,7 +65,7 @@ export class AccountStates {
       if (account < 0) continue;
       const page = pages[account >>> PAGE_SHIFT]!;
       const at = (account & PAGE_MASK) * STATE_WORDS;
-      // Pages are not aligned, so a state lies in three lines of the cache.
+      // Pages are not aligned, so a state spans 3 cache lines.
       touched ^= page[at]! ^ page[at + STATE_WORDS / 2]! ^ page[at + STATE_WORDS - 1]!;
     }
     this.touched = touched;
@@ -67,7 +76,7 @@ export class AccountStates {
     return this.#index.bytes + this.#pages.length * pageBytes + this.#changed.byteLength;
   }
 
-  /** Returns the number of the account, or -1. */
+  /** Returns the number of the account with the id at `id[at]`, or -1 if there is none. */
   find(id: Uint32Array, at: number): number {
     const index = this.#index;
     const hash = index.hashOf(id, at);
@@ -93,8 +102,8 @@ export class AccountStates {
   }
 
   /**
-   * Returns the numbers of the accounts that are new or have changed since the last call,
-   * ascending.
+   * Returns the numbers of the accounts that are new or have changed since the last call, in
+   * ascending order.
    */
   takeChanged(): Uint32Array {
     const changed = new Uint32Array(this.#changedCount);
@@ -109,7 +118,10 @@ export class AccountStates {
     return changed;
   }
 
-  /** Copies STATE_WORDS of each account to the start of `room`, in the order of the numbers given. */
+  /**
+   * Copies the states of the accounts with the given numbers to the start of `buffer`, and returns
+   * the filled range.
+   */
   copyOf(accounts: Uint32Array, room: Uint32Array): Uint32Array {
     const states = room.subarray(0, accounts.length * STATE_WORDS);
     for (let i = 0; i < accounts.length; i += 1) {
@@ -119,7 +131,10 @@ export class AccountStates {
     return states;
   }
 
-  /** Adds an account of which nothing but its record is known. Its head is the caller's to set. */
+  /**
+   * Adds an account with zero balances from its `account` record, and returns its number. The
+   * caller sets the head of its hash chain.
+   */
   create(record: Uint32Array, at: number): number {
     const account = this.#append(record, at + AccountWord.id);
     const page = this.pageOf(account);

@@ -1,10 +1,11 @@
 /**
- * A base is what an audit log needs of the records behind a horizon once they are gone: the states
- * of all accounts at the horizon's seal, and enough hashes to prove any seal and any tile. The books
- * store it in parts, so that a new replica can begin its log there.
+ * The base of an audit log is what remains of it once the records before the archive horizon are
+ * deleted: the states of all accounts at the horizon's seal, and enough hashes to prove any seal
+ * and any tile of leaves. The books store it in chunks, so that a new replica can start its audit
+ * log there.
  *
- * `makeBase` replays the records from the base before, and must arrive at the horizon's root, which
- * was taken from the backup. So nothing is deleted that differs from what the backup has.
+ * `makeBase` replays the records since the previous base, and must arrive at the horizon's root,
+ * which was taken from the backup. So nothing is deleted that differs from the backup.
  */
 import {
   AUDIT_RECORD_WORDS,
@@ -24,26 +25,45 @@ import type { AuditImage, SealState } from './seal-state.ts';
 import type { AuditCursor, AuditSource } from './source.ts';
 import { bytesOf } from './sum-node.ts';
 
-/** These numbers are stored. Parts with the epoch 0 are shared with all later bases. */
+/**
+ * The kinds of chunk in an audit log's base (what is kept of archived records). The numbers are
+ * stored. Chunks stored under epoch 0 are shared with all later bases.
+ */
 export const PartKind = {
-  /** The states of PART_STATES accounts from `number * PART_STATES` on, with the horizon's epoch. */
+  /**
+   * The states of PART_STATES accounts, from account `number * PART_STATES`. Stored under the
+   * archive horizon's epoch.
+   */
   states: 1,
-  /** A piece of the content of the horizon's seal, with the horizon's epoch. */
+  /**
+   * A chunk of the content (totals and open cross-unit transfers) of the archive horizon's seal.
+   * Stored under the horizon's epoch.
+   */
   content: 2,
-  /** A seal (`readBaseSeal`), whose own epoch is the number. */
+  /** One epoch seal, as `readBaseSeal` decodes it. The chunk's number is the seal's epoch. */
   seal: 3,
-  /** The leaf index (u64), the record and the content of the slot map, with the number 0. */
+  /**
+   * The log entry of the slot map: its leaf index (u64), record and content. The chunk's number is
+   * 0.
+   */
   slots: 4,
   /**
-   * A tile of level `kind - tile`. A base has all above the leaves, and the tiles of leaves with a
-   * seal or the slot map.
+   * A tile (up to 256 hashes) of the Merkle tree, of level `kind - tile`. All tiles above level 0
+   * are kept, and those tiles of leaves that contain a seal or the slot map.
    */
   tile: 16,
 } as const;
 
-/** A part is read whole for the balances of one account, so it is small. */
+/**
+ * Account states per stored chunk. Small, because a whole chunk is read to get the balances of one
+ * account.
+ */
 export const PART_STATES = 64;
 
+/**
+ * One stored chunk of an audit log's base (what is kept of archived records), keyed by kind, epoch
+ * and number.
+ */
 export interface BasePart {
   readonly kind: number;
   readonly epoch: number;
@@ -51,16 +71,23 @@ export interface BasePart {
   readonly words: Uint32Array;
 }
 
-/** Gives the words of a stored part, or null. */
+/** Returns the words of a stored chunk of the audit log's base, or null if it is missing. */
 export type ReadPart = (kind: number, epoch: number, number: number) => Uint32Array | null;
 
 export interface BaseSeal extends Pick<SealState, 'epoch' | 'leaf' | 'accountCount' | 'record'> {
   readonly cursor: AuditCursor;
-  /** The generation of the log's key at the seal. */
+  /**
+   * The generation of the log's signing key at this seal. It starts at 0 and rises with each key
+   * rotation.
+   */
   readonly generation: number;
 }
 
-/** A base is stored under the epoch of its horizon. The unit's seal of that epoch may have a later one. */
+/**
+ * Access to an audit log's base (what is kept of archived records). `epoch` is the archive
+ * horizon's. `sealEpoch` may be later, because a unit that skips epochs has one seal for all of
+ * them.
+ */
 export interface StoredBase {
   readonly epoch: number;
   readonly sealEpoch: number;
@@ -87,7 +114,10 @@ export function readBaseSeal(words: Uint32Array): BaseSeal {
   };
 }
 
-/** Gives the state from which a log continues at a base. Throws `audit_damaged` if a part is lost. */
+/**
+ * Returns the state from which an audit log resumes at the archive horizon. Throws `audit_damaged`
+ * if a chunk of the base is missing.
+ */
 export function imageOf({ epoch, sealEpoch, read }: StoredBase): AuditImage & BaseSeal {
   const seal = readBaseSeal(need(read, PartKind.seal, 0, sealEpoch));
   const states = function* (): Generator<Uint32Array> {
@@ -103,7 +133,10 @@ export function contentOf({ epoch, read }: StoredBase, { record }: BaseSeal): Ui
   return joinRows(Array.from({ length }, (_, i) => need(read, PartKind.content, epoch, i)));
 }
 
-/** Yields all parts of a stored base. Tiles may go on beyond its seal. Throws as `imageOf` does. */
+/**
+ * Yields all chunks of a stored base. Tiles may contain hashes beyond its seal. Throws
+ * `audit_damaged` if a chunk is missing.
+ */
 export function* partsOf(base: StoredBase): Generator<BasePart> {
   const part = (kind: number, epoch: number, number: number): BasePart => {
     return { kind, epoch, number, words: need(base.read, kind, epoch, number) };
@@ -133,9 +166,10 @@ export function* partsOf(base: StoredBase): Generator<BasePart> {
 }
 
 /**
- * Yields the parts of the horizon's base, some or none after each few thousand records, and returns
- * its seal. Parts may replace stored ones before the base is in force. Throws `audit_differs` if the
- * records don't lead to the horizon's root.
+ * Builds the audit log's base for a new archive horizon by replaying the records since the
+ * `previous` base. Yields its chunks (possibly none) after every few thousand records, and returns
+ * its seal. Chunks may replace stored ones before the new base is in force. Throws `audit_differs`
+ * if the records don't lead to the horizon's root.
  */
 export function* makeBase(
   { saltKey, hasher, source }: { saltKey: Uint8Array; hasher: Hasher; source: AuditSource },
@@ -215,7 +249,10 @@ interface Tile {
   hashes: number;
 }
 
-/** Holds the last tile of each level, and hands those on that belong to the base. */
+/**
+ * A hash store for building a base. Keeps only the last tile of each level, and collects the
+ * finished tiles that the base must store.
+ */
 class BaseTiles implements HashStore {
   readonly #read: ReadPart;
   readonly #levels: Tile[] = [];
@@ -255,7 +292,8 @@ class BaseTiles implements HashStore {
     if (last?.number === number) return last;
     if (last !== undefined) this.#full.push(...this.#partsOf(level, last));
     const words = new Uint32Array((TILE_HASHES * HASH_BYTES) / 4);
-    // The log only grows, so only its first tile of a level can be that of the former base.
+    // The log only grows, so only the first tile accessed on a level can come from the previous
+    // base.
     const stored = last === undefined ? this.#read(PartKind.tile + level, 0, number) : null;
     words.set(stored ?? []);
     this.#levels[level] = { number, words, hashes: (stored?.byteLength ?? 0) / HASH_BYTES };

@@ -3,8 +3,8 @@ export function toBase64(bytes: Uint8Array): string {
 }
 
 /**
- * Returns null unless this is the one text that stands for these bytes: two texts of one signature
- * would be two notes.
+ * Decodes base64, or returns null unless the text is the canonical encoding. Otherwise one
+ * signature would have several encodings.
  */
 export function fromBase64(text: string): Buffer | null {
   const bytes = Buffer.from(text, 'base64');

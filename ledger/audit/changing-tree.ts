@@ -2,32 +2,44 @@ import { copyWords } from '../words.ts';
 import { NodePages } from './node-pages.ts';
 
 /**
- * One node is kept for so many of the level below. Those between are worked out again each time, so
- * larger blocks take less memory, and more hashes for a change.
+ * Fan-out between the stored levels of the tree. The binary levels in between are recomputed, so a
+ * larger value takes less memory and more hashing per change.
  */
 const BLOCK = 4;
 const BLOCK_SHIFT = 2;
-/** The tree works on this many blocks together, for a hasher is fast only with many messages. */
+/**
+ * Blocks of nodes that are hashed in one batch, because the SIMD hasher is fast only with many
+ * messages.
+ */
 const ROW_BLOCKS = 64;
 export const ROW_NODES = ROW_BLOCKS * BLOCK;
 
-/** A kind of tree tells how its nodes are made, in a row of ROW_NODES. */
+/**
+ * A scratch buffer of ROW_NODES tree nodes, with the operations that compute leaves and parents in
+ * it. Each kind of Merkle tree has its own implementation.
+ */
 export interface NodeRow {
   readonly nodeWords: number;
   readonly words: Uint32Array;
-  /** The row starts at this word. */
+  /** Index in `words` of the buffer's first node. */
   readonly start: number;
-  /** Picks the leaves of one block, from number `first` on, for the row's nodes from `place` on. */
+  /**
+   * Selects `count` leaves of one block, starting at leaf `first`, for the buffer's nodes from
+   * `index` on.
+   */
   pickLeaves(first: number, count: number, place: number): void;
-  /** Puts the nodes of all leaves that were picked into the row. */
+  /** Computes the nodes of all `count` selected leaves into the buffer. */
   writeLeaves(count: number): void;
-  /** Joins the first two nodes, the next two and so on. The results stand at the row's start. */
+  /**
+   * Replaces each pair of adjacent nodes by its parent. The parents are written to the start of the
+   * buffer.
+   */
   joinPairs(pairs: number): void;
 }
 
 /**
- * A tree of RFC 6962's shape has leaves that change. Its root is worked out from those that have,
- * and from what the tree keeps of the rest.
+ * A Merkle tree of RFC 6962's shape whose leaves can change. It caches inner nodes, so an update
+ * rehashes only the paths above the changed leaves.
  */
 export class ChangingTree {
   readonly #row: NodeRow;
@@ -43,7 +55,10 @@ export class ChangingTree {
     return this.#levels.reduce((bytes, level) => bytes + level.bytes, 0);
   }
 
-  /** There are `size` leaves now. New or changed are those with these numbers, ascending. */
+  /**
+   * Rehashes the tree, which now has `size` leaves. `changed` lists the new and changed leaves in
+   * ascending order.
+   */
   update(size: number, changed: ArrayLike<number>): void {
     let below = size;
     let blocks = blocksOf(changed);
@@ -59,14 +74,14 @@ export class ChangingTree {
     }
   }
 
-  /** Returns a copy. */
+  /** Returns a copy of the root node. */
   root(): Uint32Array {
     return this.#levels.at(-1)!.pageOf(0).slice(0, this.#row.nodeWords);
   }
 
   /**
-   * Returns a copy of the roots of the subtrees of `leaves` leaves each, which must be a power of
-   * BLOCK. The last subtree may have fewer.
+   * Returns a copy of the roots of the subtrees that have `leaves` leaves each, a power of BLOCK.
+   * The last subtree may have fewer.
    */
   subtrees(leaves: number): Uint32Array {
     const { nodeWords } = this.#row;
@@ -77,7 +92,10 @@ export class ChangingTree {
     return roots;
   }
 
-  /** Only the last block of a level can be short, so no pair reaches from one block into the next. */
+  /**
+   * Recomputes the nodes of `level` for the given blocks of the level below, which has `below`
+   * nodes. Only the last block can be short, so no pair spans two blocks.
+   */
   #renew(level: number, below: number, blocks: readonly number[]): void {
     const { words, start, nodeWords } = this.#row;
     const [lower, nodes] = [level === 0 ? null : this.#levels[level - 1]!, this.#levels[level]!];
@@ -102,13 +120,16 @@ export class ChangingTree {
       );
   }
 
-  /** Leaves one node for each block of the row. A node without a partner goes up as it is. */
+  /**
+   * Reduces each block in the scratch buffer to its root. A node without a sibling moves up
+   * unchanged.
+   */
   #joinBlocks(count: number): void {
     const { words, start, nodeWords } = this.#row;
     for (let round = 0, left = count; round < BLOCK_SHIFT; round += 1, left = (left + 1) >>> 1) {
       const pairs = left >>> 1;
       const isOdd = left % 2 === 1;
-      // Joining may write over the last node.
+      // Joining may overwrite the last node.
       if (isOdd) copyWords(words, start + (left - 1) * nodeWords, this.#odd, 0, nodeWords);
       this.#row.joinPairs(pairs);
       if (isOdd) copyWords(this.#odd, 0, words, start + pairs * nodeWords, nodeWords);

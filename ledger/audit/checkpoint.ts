@@ -3,24 +3,24 @@ import { fromBase64, toBase64 } from './base64.ts';
 import { AuditError } from './error.ts';
 
 /**
- * A log commits to this: its first `size` leaves have this root. The form is C2SP's
+ * A log's commitment that its first `size` leaves have the Merkle root `root`, as in C2SP
  * tlog-checkpoint.
  */
 export interface Checkpoint {
-  /** The origin names the log, and its key too. */
+  /** The name of the log, which is also the name of its signing key. */
   readonly origin: string;
   readonly size: number;
   readonly root: Uint8Array;
 }
 
-/** Writes the text of a note. */
+/** Formats a checkpoint as the text of a C2SP signed note, without signatures. */
 export function formatCheckpoint({ origin, size, root }: Checkpoint): string {
   return `${origin}\n${size}\n${toBase64(root)}\n`;
 }
 
 /**
- * Throws `bad_checkpoint`. Further lines, which others may add, are ignored: no signature of ours
- * stands for them.
+ * Parses the text of a checkpoint, or throws `bad_checkpoint`. Extension lines, which other
+ * software may add, are ignored.
  */
 export function parseCheckpoint(text: string): Checkpoint {
   const lines = text.split('\n');

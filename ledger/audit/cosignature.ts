@@ -6,8 +6,8 @@ const TIME_BYTES = 8;
 const SIGNATURE_BYTES = 64;
 
 /**
- * Makes a C2SP tlog-cosignature of Ed25519, which says "at this time it was the largest tree of
- * this log that I have seen".
+ * Makes an Ed25519 C2SP tlog-cosignature of a checkpoint's text. It states: "at `timeS`, this was
+ * the largest tree of this log that I had seen".
  */
 export function cosign(text: string, signer: SignerKey, timeS: number): NoteSignature {
   const time = Buffer.alloc(TIME_BYTES);
@@ -17,8 +17,8 @@ export function cosign(text: string, signer: SignerKey, timeS: number): NoteSign
 }
 
 /**
- * Returns when the text was signed, in seconds since 1970, or null if the signature is not this
- * key's.
+ * Returns when the text was cosigned, in seconds since 1970, or null if the signature is not valid
+ * for `key`.
  */
 export function verifyCosignature(
   text: string,

@@ -2,14 +2,16 @@ import { AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
 import { RowKind, RowKindFlag, TransferFlag, TransferWord } from '../layout.ts';
 
 /**
- * A record does this with its amount, on its debit account's debits and its credit account's
- * credits alike.
+ * Bit flags for how an audit record's amount changes balances. They apply both to the debit
+ * account's debits and to the credit account's credits.
  */
 export const Effect = {
   addsPending: 1 << 0,
   takesPending: 1 << 1,
   addsPosted: 1 << 2,
-  /** The debit account lives in another unit: its clearing account stands in for it. */
+  /**
+   * The debit account is in another unit, so the clearing account for that unit is debited instead.
+   */
   clearsDebit: 1 << 3,
   clearsCredit: 1 << 4,
 } as const;
@@ -18,7 +20,10 @@ const E = Effect;
 const F = TransferFlag;
 const CODE_AND_FLAGS = AuditRecordWord.body + TransferWord.codeAndFlags;
 
-/** Returns the Effect bits of the record that starts at `at`; 0: it moves nothing. */
+/**
+ * Returns the `Effect` bits of the audit record that starts at word `at`, or 0 if it changes no
+ * balance.
+ */
 export function effectOf(records: Uint32Array, at = 0): number {
   const kind = (records[at + AuditRecordWord.head]! >>> 8) & 0xff;
   if (kind !== RECORD_KIND.transfer && kind !== RECORD_KIND.remainder) return 0;

@@ -5,8 +5,8 @@ const HEADER_BYTES = 16;
 const HEAD_BYTES = 8 + HASH_BYTES;
 
 /**
- * Makes an entry of the log of epochs. `heads` has each unit's log, from unit 1 on, as of the seal
- * of that epoch, with the seal.
+ * Encodes an entry of the log of epochs, which ties all units' audit logs together. `heads` has,
+ * from unit 1 on, each log's size and root up to and including its seal of `epoch`.
  */
 export function epochEntry(epoch: number, heads: readonly TreeHead[]): Uint8Array {
   const entry = Buffer.alloc(HEADER_BYTES + heads.length * HEAD_BYTES);
@@ -26,7 +26,10 @@ export function epochOf(entry: Uint8Array): number {
   return new DataView(entry.buffer, entry.byteOffset, entry.length).getUint32(4, true);
 }
 
-/** Gives the heads in an entry of the log of epochs, from unit 1 on. */
+/**
+ * Decodes an entry of the log of epochs into the size and root of each unit's audit log, from unit
+ * 1 on.
+ */
 export function headsIn(entry: Uint8Array): TreeHead[] {
   const bytes = Buffer.from(entry.buffer, entry.byteOffset, entry.length);
   const heads: TreeHead[] = [];

@@ -1,7 +1,4 @@
-/**
- * Something is wrong with a log, a proof or a signed text. The code is for programs, the message
- * for people.
- */
+/** An invalid audit log, proof or signed text. `code` is for programs, and `message` for people. */
 export class AuditError extends Error {
   readonly code: string;
 

@@ -5,15 +5,16 @@ import { saltsFrom } from './salts.ts';
 
 const LEAF = 0;
 const NODE = 1;
-/** A whole subtree of up to so many leaves is hashed at once. */
+/** Maximum number of leaves in a subtree that is hashed in one batch. */
 const SUBTREE_MAX = 1_024;
-// The hasher's memory has the hashes of a subtree with room for three more, its salts and its records.
+// Layout of the hasher's memory: the hashes of a subtree and some padding, then its salts, then its
+// records.
 const SALTS = HASHER_START + (SUBTREE_MAX + 4) * HASH_BYTES;
 const RECORDS = SALTS + SUBTREE_MAX * SALT_BYTES;
 
 /**
- * Follows the root of a unit's log over its records. It keeps no more than the roots of the largest
- * full subtrees, so it can check a log of any length, and prove nothing.
+ * Computes the Merkle root of a unit's audit log from its records. It keeps only the roots of the
+ * largest full subtrees, so it can check a log of any length but can't produce proofs.
  */
 export class Frontier {
   readonly #hasher: Hasher;
@@ -21,7 +22,10 @@ export class Frontier {
   readonly #subtrees: Uint8Array[];
   #size: number;
 
-  /** Goes on from a log of `size` leaves, whose `subtrees` are those that `frontierAt` gives. */
+  /**
+   * Resumes from a log of `size` leaves, with the `subtrees` that `frontierAt` returns for that
+   * size.
+   */
   constructor(hasher: Hasher, saltKey: Uint8Array, size = 0, subtrees: readonly Uint8Array[] = []) {
     this.#hasher = hasher;
     this.#saltKey = saltKey;

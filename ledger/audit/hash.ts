@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { HASH_BYTES } from '../audit-layout.ts';
 
-// This file makes hashes of RFC 6962 trees, one at a time. Many at once are for hasher.ts.
+// RFC 6962 tree hashes, computed one at a time. For large batches, see hasher.ts.
 
 const LEAF = Uint8Array.of(0);
 const NODE = Uint8Array.of(1);
@@ -19,8 +19,8 @@ export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the root over a power of two of hashes. Each checkpoint takes hundreds of nodes, and a
- * buffer for each would cost several times as much as its hash, so they come as text.
+ * Returns the Merkle root over concatenated hashes, whose number is a power of 2. Digests are taken
+ * as strings, because allocating a buffer for each would cost several times as much as the hash.
  */
 export function rootOfAll(hashes: Uint8Array): Uint8Array {
   const row = Buffer.from(hashes);

@@ -5,16 +5,17 @@ import { HASHER_START, type Hasher } from './hasher.ts';
 import { LANES_MAX, LINK_WORDS, LinkWord } from './hasher-code.ts';
 import { range, VECTOR_LANES } from './wasm-code.ts';
 
-// V8 calls its joining of vectors an experiment, so a hasher that relies on it is tried on a sample
-// after each piece of work. No branch of SHA-256 depends on a message, and V8 never goes back from
-// optimised code: if the sample comes out right, so did the work before it.
+// Self-test of the 8-lane hasher. It relies on V8 merging 128-bit SIMD vectors into 256-bit ones,
+// which is experimental, so it hashes a known sample after each batch of work. SHA-256 has no
+// data-dependent branch, and V8 never deoptimises this code: if the sample is right, so was the
+// work before it.
 
 const PREFIX = 1;
 const RECORD_BYTES = ENTRY_BYTES - SALT_BYTES;
 const PAIR_BYTES = 2 * HASH_BYTES;
 const SAMPLE = Uint8Array.from(range(0, LANES_MAX * ENTRY_BYTES), (i) => i % 251);
 
-// These are bytes of the sample, and of the hasher's memory after HASHER_START.
+// Byte offsets into the sample, and into the hasher's memory after HASHER_START.
 const RECORDS = LANES_MAX * SALT_BYTES;
 const RESULTS = SAMPLE.length;
 const HEADS = RESULTS + LANES_MAX * HASH_BYTES;
@@ -22,7 +23,10 @@ const LINKS = HEADS + LANES_MAX * HASH_BYTES;
 
 const EXPECTED = expectedResults();
 
-/** Throws unless the hasher agrees with node:crypto. Its free memory is written over. */
+/**
+ * Throws unless the hasher agrees with node:crypto on a sample, which overwrites its free memory.
+ * Does nothing for a 4-lane hasher.
+ */
 export function checkHasher(hasher: Hasher): void {
   if (hasher.lanes === VECTOR_LANES) return;
   const start = HASHER_START;

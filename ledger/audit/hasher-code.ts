@@ -15,30 +15,39 @@ import {
   v128,
 } from './wasm-code.ts';
 
-// Messages of two parts are put together here, one for each lane, and hashed. JavaScript would
-// take a third as long to copy their words as it takes to hash them.
+// Generates the hasher's WebAssembly module. Two-part messages are concatenated in WebAssembly, one
+// per SIMD lane, because copying them in JavaScript would take a third as long as hashing them.
 
-/** A hasher works on so many messages at once. */
+/** The number of messages that a hasher processes in parallel (SIMD lanes). */
 export type Lanes = 4 | 8;
 export const LANES_MAX = 8;
 
-// These are the numbers of the procedures that others call.
+// Indexes of the WebAssembly functions that other functions of the module call.
 const ROUNDS = 0;
 const SINGLE_ROUNDS = 1;
 const SHA256 = 2;
 
 const RECORD_BYTES = ENTRY_BYTES - SALT_BYTES;
 const PAIR_BYTES = 2 * HASH_BYTES;
-/** The messages in hand lie here. */
+/** Address of the buffer in which the current messages are assembled. */
 const MESSAGES = SHA256_BYTES;
-/** The code keeps so much at the start of the memory for itself. */
+/**
+ * Bytes at the start of the WebAssembly memory that the generated code uses for its tables and
+ * scratch space.
+ */
 export const RESERVED_BYTES = MESSAGES + LANES_MAX * ENTRY_BYTES;
 
-/** A link is the address of a chain's head, and that of the hash which is added to the chain. */
+/**
+ * Word offsets in a link, which describes one extension of a hash chain: the address of the chain's
+ * head, and the address of the hash to append.
+ */
 export const LinkWord = { head: 0, added: 1 } as const;
 export const LINK_WORDS = 2;
 
-/** All procedures but the first two are methods of Hasher, with the prefix in the highest byte. */
+/**
+ * Returns the WebAssembly binary of the hasher. All functions except the first 2 implement the
+ * `Hasher` methods of the same name, and take the prefix in the highest byte.
+ */
 export function hasherModule(lanes: Lanes): Uint8Array<ArrayBuffer> {
   return moduleOf({
     rounds: roundsProcedure(lanes),
@@ -67,7 +76,10 @@ function hashEntries(lanes: Lanes): Procedure {
   return { parameters: 5, i32Locals: 0, v128Locals: 0, body };
 }
 
-/** Each step has room for `lanes` links, of which the first `used` are made. */
+/**
+ * Generates the function that extends hash chains. Each step has slots for `lanes` links, of which
+ * the first `used` are computed.
+ */
 function link(lanes: Lanes, used: number): Procedure {
   const [prefix, links, left] = [0, 1, 2];
   const address = (lane: number, word: number) =>

@@ -2,8 +2,8 @@ import { hasherModule, type Lanes, RESERVED_BYTES } from './hasher-code.ts';
 import { writeTables } from './sha256-code.ts';
 
 /**
- * Only this little of WebAssembly is used. The language's types don't have it without those of
- * browsers.
+ * The subset of the WebAssembly API that is used here. TypeScript declares it only together with
+ * the browser's types.
  */
 declare const WebAssembly: {
   readonly Memory: new (size: { initial: number }) => { readonly buffer: ArrayBuffer };
@@ -14,27 +14,33 @@ declare const WebAssembly: {
 type Procedures = Pick<Hasher, 'hash' | 'hashEntries' | 'link' | 'linkSingly'>;
 
 const MEMORY_PAGES = 20;
-/** A hasher's memory is free from this byte on. Its tables lie before it. */
+/** First byte of a hasher's memory that callers may use. The hasher's tables come before it. */
 export const HASHER_START = RESERVED_BYTES;
 /**
- * This many bytes are free. Beyond them messages may be read, and hashes written, that nobody has
- * asked for.
+ * Bytes of a hasher's memory that callers may use. The rest is padding, which idle SIMD lanes may
+ * read and overwrite.
  */
 export const HASHER_BYTES = 1_200_000;
 
 /**
- * A hasher hashes many short messages at once, in memory of its own: one in each lane of the vector
- * registers, which takes less than half of what a call of node:crypto for each takes. Making a
- * hasher takes some 20 ms: a thread needs one, whose memory belongs to whoever is calling.
+ * Computes SHA-256 of many short messages at once with WebAssembly SIMD, in less than half the time
+ * of one node:crypto call each. Construction takes about 20 ms, so a thread shares one hasher,
+ * whose memory belongs to the current caller.
  */
 export class Hasher {
-  /** HASHER_BYTES from byte HASHER_START on are free for messages and hashes. */
+  /**
+   * The hasher's memory. Callers may use HASHER_BYTES bytes from byte HASHER_START for messages and
+   * hashes.
+   */
   readonly words: Uint32Array;
   readonly bytes: Uint8Array;
   readonly lanes: Lanes;
   readonly #run: Procedures;
 
-  /** Eight lanes take half the time where V8 joins vectors, and a little more than four elsewhere. */
+  /**
+   * `lanes` is the number of messages hashed in parallel. 8 takes half the time of 4 where V8
+   * merges vectors into 256 bits, and slightly longer elsewhere.
+   */
   constructor(lanes: Lanes = 4) {
     this.lanes = lanes;
     const memory = new WebAssembly.Memory({ initial: MEMORY_PAGES });
@@ -46,30 +52,35 @@ export class Hasher {
   }
 
   /**
-   * Makes SHA-256 of the byte `prefix` and `length` bytes, for `count` messages that lie one after
-   * the other from byte `from` on. Their hashes go to byte `to` on, in the same order; `to` may be
-   * `from`. `length` is a multiple of 64, or 48 more. Up to seven hashes after the last one are
-   * written over with anything.
+   * Hashes `count` consecutive messages of `length` bytes at address `from`, each preceded by the
+   * byte `prefix`. Writes the SHA-256 hashes in order to address `to`, which may equal `from`.
+   * `length % 64` must be 0 or 48. Up to 7 hashes after the last one are overwritten with garbage.
    */
   hash(prefix: number, length: number, from: number, to: number, count: number): void {
     if (count > 0) this.#run.hash(prefix << 24, length, from, to, count);
   }
 
-  /** Does as `hash` for entries of the log, whose salts lie in one row and records in another. */
+  /**
+   * Hashes `count` audit log entries as `prefix`, salt and record, and writes the hashes to address
+   * `to`. `salts` and `records` are the addresses of 2 separate arrays.
+   */
   hashEntries(prefix: number, salts: number, records: number, to: number, count: number): void {
     if (count > 0) this.#run.hashEntries(prefix << 24, salts, records, to, count);
   }
 
   /**
-   * Takes steps of one link (LinkWord) for each lane, which lie from byte `links` on. A link replaces
-   * its head by SHA-256 of `prefix`, the head and the added hash. It sees what earlier steps have
-   * made, but not what its own step makes.
+   * Extends hash chains. Address `links` has `steps` groups of links (`LinkWord`), one link per
+   * SIMD lane. Each link replaces its head by SHA-256 of `prefix`, the head and the added hash. A
+   * link sees the results of earlier steps, but not of its own step.
    */
   link(prefix: number, links: number, steps: number): void {
     if (steps > 0) this.#run.link(prefix << 24, links, steps);
   }
 
-  /** Does as `link` for the first lane of each step alone, in two thirds of the time. */
+  /**
+   * Extends hash chains like `link`, but computes only the first link of each step, in two thirds
+   * of the time.
+   */
   linkSingly(prefix: number, links: number, steps: number): void {
     if (steps > 0) this.#run.linkSingly(prefix << 24, links, steps);
   }

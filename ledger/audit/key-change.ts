@@ -3,14 +3,14 @@ import { KEYS_WORDS } from '../layout.ts';
 import { toBase64 } from './base64.ts';
 import type { SignerKey } from './key.ts';
 
-/** The former key of a log signs this text to hand over to the next one. */
+/** Returns the text that a log's previous key signs to hand over to the next key. */
 function keyChangeText({ name, publicKey }: SignerKey, generation: number): string {
   return `evenkeel keys v1\n${name}\n${generation}\n${toBase64(publicKey)}\n`;
 }
 
 /**
- * Makes KEYS_WORDS of the entry that begins the generation of the key `next`. Both keys are named
- * as their log.
+ * Builds the body (KEYS_WORDS) of the key rotation record: the generation, the public key of
+ * `next`, and a signature by `previous`. Both keys have their log's name.
  */
 export function keyChange(generation: number, next: SignerKey, former: SignerKey): Uint32Array {
   const words = new Uint32Array(KEYS_WORDS);

@@ -2,22 +2,22 @@ import { createPrivateKey, createPublicKey, hash, type KeyObject } from 'node:cr
 import { fromBase64, toBase64 } from './base64.ts';
 import { AuditError } from './error.ts';
 
-/** These are the signature types of C2SP signed-note that we make and check. */
+/** The signature types of C2SP signed-note that are supported. */
 export const KEY_TYPE = {
-  /** A log's key signs the note's text. */
+  /** A log's key, which signs the text of a checkpoint. */
   ed25519: 1,
-  /** A cosigner's key signs the text with a time (cosignature.ts). */
+  /** A cosigner's key, which signs the text together with a timestamp. */
   cosignature: 4,
 } as const;
 export type KeyType = (typeof KEY_TYPE)[keyof typeof KEY_TYPE];
 
-/** This key can be seen to have signed a note. */
+/** A named public key for verifying the signatures of a C2SP signed note. */
 export interface VerifierKey {
   readonly name: string;
   readonly type: KeyType;
-  /** The id is the first 4 bytes, big-endian, of H(name, LF, type, public key). */
+  /** The first 4 bytes, big-endian, of SHA-256(name, LF, type, public key). */
   readonly id: number;
-  /** The key has 32 bytes. */
+  /** The raw Ed25519 key, 32 bytes. */
   readonly publicKey: Uint8Array;
 }
 
@@ -27,11 +27,11 @@ export interface SignerKey extends VerifierKey {
 
 export const SEED_BYTES = 32;
 const PUBLIC_KEY_BYTES = 32;
-/** DER has this before the 32 bytes of an Ed25519 key (RFC 8410). */
+/** The DER header, in hex, that precedes the 32 bytes of an Ed25519 public key (RFC 8410). */
 const PUBLIC_PREFIX = '302a300506032b6570032100';
 const PRIVATE_PREFIX = '302e020100300506032b657004220420';
 
-/** Makes the key of a secret seed of 32 bytes, which is the same each time. */
+/** Derives an Ed25519 key pair deterministically from a secret 32-byte seed. */
 export function signerKey(name: string, type: KeyType, seed: Uint8Array): SignerKey {
   if (seed.length !== SEED_BYTES) throw new AuditError('bad_key', 'a seed must have 32 bytes');
   const der = Buffer.concat([Buffer.from(PRIVATE_PREFIX, 'hex'), seed]);
@@ -51,15 +51,17 @@ export function verifierKey(name: string, type: KeyType, publicKey: Uint8Array):
   return { name, type, id: hashed.readUInt32BE(0), publicKey };
 }
 
-/** Writes `name+id+base64`, as C2SP's vkey has it. */
+/** Formats a key as a C2SP vkey: `name+id+base64`. */
 export function formatVerifierKey({ name, type, id, publicKey }: VerifierKey): string {
   return `${name}+${hexId(id)}+${toBase64(Buffer.concat([Buffer.from([type]), publicKey]))}`;
 }
 
-/** Throws `bad_key` unless it is exactly what `formatVerifierKey` writes. */
+/**
+ * Parses a C2SP vkey. Throws `bad_key` unless the text is exactly what `formatVerifierKey` returns.
+ */
 export function parseVerifierKey(text: string): VerifierKey {
   const [name = '', id = '', ...rest] = text.split('+');
-  // Base64 has pluses of its own.
+  // Base64 may itself contain pluses.
   const bytes = fromBase64(rest.join('+'));
   const type = bytes?.[0];
   if (bytes === null || (type !== KEY_TYPE.ed25519 && type !== KEY_TYPE.cosignature)) {
@@ -76,8 +78,8 @@ export function publicKeyObject({ publicKey }: VerifierKey): KeyObject {
 }
 
 /**
- * A name must not be empty, nor have white space, which ends it in a signature's line, nor a plus,
- * which does so in a key.
+ * Whether `name` is a valid key name: not empty, and without white space or `+`, which delimit it
+ * in signature lines and in vkeys.
  */
 export function isKeyName(name: string): boolean {
   // The class \s lacks U+0085, which is a space in Unicode.

@@ -8,21 +8,25 @@ const HASH_WORDS = HASH_BYTES / 4;
 const LEAF = 0;
 const NODE = 1;
 
-// The hasher's memory has the hashes of a tile, then its salts and its records.
+// Layout of the hasher's memory: the hashes of a tile, then its salts, then its records.
 const SALTS = HASHER_START + TILE_HASHES * HASH_BYTES;
 const RECORDS = SALTS + TILE_HASHES * SALT_BYTES;
-/** Adding leaves changes nothing in the hasher's memory from this byte on. */
+/** End of the range of the hasher's memory that `LeafHashes` overwrites, as a byte address. */
 export const LEAF_HASHES_END = SALTS + TILE_HASHES * ENTRY_BYTES;
 
+/**
+ * Hashes salted records into the leaves of a Merkle tree, and stores them with the roots of full
+ * tiles (256 leaves).
+ */
 export class LeafHashes {
   readonly #hasher: Hasher;
   readonly #store: HashStore;
-  /** These are the hashes of the tile that the log is at, until the next one begins. */
+  /** The leaf hashes of the current tile. They are kept until the next tile begins. */
   readonly #tile = new Uint32Array(TILE_HASHES * HASH_WORDS);
   readonly #tileBytes = bytesOf(this.#tile);
   #size: number;
 
-  /** Goes on from the first `size` leaves of the store. */
+  /** Resumes after the first `size` leaves in the store. */
   constructor(hasher: Hasher, store: HashStore, size: number) {
     this.#hasher = hasher;
     this.#store = store;
@@ -35,14 +39,14 @@ export class LeafHashes {
     return this.#size;
   }
 
-  /** The tile takes so many more leaves. */
+  /** The number of leaves that still fit into the current tile. */
   get free(): number {
     return TILE_HASHES - (this.#size % TILE_HASHES);
   }
 
   /**
-   * Adds `count` records from number `first` on, with their salts. They must fit into the tile.
-   * Returns their hashes, which are good until the next call.
+   * Appends `count` records from index `first`, with their salts. They must fit into the current
+   * tile. Returns their leaf hashes, which are valid until the next call.
    */
   add(records: Uint32Array, first: number, count: number, salts: Uint8Array): Uint32Array {
     const { words, bytes } = this.#hasher;

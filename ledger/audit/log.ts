@@ -1,27 +1,6 @@
 /**
- * The audit log lets somebody who does not trust the operator check that a unit's history was only
- * ever appended to, and that balances follow from it. It is a Merkle tree as in RFC 6962 (tree.ts)
- * with a leaf for each record: a transfer row, a new account, a seal, and so on. Leaves are salted,
- * so that the hashes in a proof give away nothing of other records.
- *
- * The log is derived from the books (source.ts, merge.ts) and is no part of apply. It depends on
- * nothing but the records and the key of the salts, so all replicas work out the same tree, and one
- * that restarts goes on from its last stored seal.
- *
- * The log also books each record once more, on account states of its own with a hash chain over
- * each account's postings (postings.ts). A seal's leaf binds the roots of two trees over these
- * states: one proves an account's balances and that its statement is complete, the other the totals
- * by ledger and code (state-trees.ts). The totals must equal those that the machine has sealed, or
- * the log throws `audit_differs` and is of no further use.
- *
- * One more log has an entry for each epoch with the heads of all units' logs (epochs.ts). Roots are
- * published as signed checkpoints in the forms of C2SP (checkpoint.ts, note.ts, cosignature.ts).
- *
- * A transfer takes several short hashes, so hasher.ts makes four or eight at once in WebAssembly,
- * which the *-code.ts files generate.
- *
- * The caller feeds records in order, stores hashes and seals, and keeps the keys
- * (server/audit/). What is hashed is frozen: docs/reference/audit-format.md specifies it.
+ * A unit's audit log: a Merkle tree as in RFC 6962, with a salted leaf for each record. README.md
+ * describes the design. What is hashed is frozen, and specified in docs/reference/audit-format.md.
  */
 import {
   AUDIT_RECORD_WORDS,
@@ -52,15 +31,21 @@ import { bytesOf, SumNodeWord } from './sum-node.ts';
 import { rootAt } from './tree.ts';
 
 export interface AuditLogOptions {
-  /** The key has 32 bytes, and makes the salts (docs/reference/audit-format.md). */
+  /** The 32-byte AES key from which the leaves' salts are derived. */
   readonly saltKey: Uint8Array;
-  /** Hashes of what comes after the image are written again. */
+  /**
+   * Storage for the tree's hashes. Any hashes after the seal from which the log resumes are written
+   * again.
+   */
   readonly hashes: HashStore;
-  /** All logs of a thread can share one hasher. */
+  /** The SHA-256 hasher, which all logs of a thread can share. */
   readonly hasher: Hasher;
 }
 
-/** An open seal has its changed accounts hashed step by step. */
+/**
+ * Progress of an unfinished epoch seal (balance snapshot): how many accounts have changed, and how
+ * many of them are hashed so far.
+ */
 export interface SealProgress {
   readonly timestamp: bigint;
   readonly accounts: number;
@@ -70,9 +55,9 @@ export interface SealProgress {
 interface OpenSeal {
   readonly record: Uint32Array;
   readonly content: Uint32Array;
-  /** These accounts have changed since the seal before, ascending. */
+  /** Numbers of the accounts that have changed since the previous seal, ascending. */
   readonly changed: Uint32Array;
-  /** The trees know of so many of them. */
+  /** How many of the `changed` accounts have been hashed into the state trees. */
   hashed: number;
 }
 
@@ -80,8 +65,9 @@ const BODY = AuditRecordWord.body;
 const CHUNK_STATES = 4_096;
 
 /**
- * The audit log of one unit follows from the unit's records alone. So all replicas work out the
- * same one, and whoever begins again at a seal goes on as if it had never stopped.
+ * The tamper-evident log of one unit: a Merkle tree of its records, plus the account states that
+ * replaying them yields. It depends only on the records and the salt key, so all replicas compute
+ * the same tree, also after resuming from a stored seal.
  */
 export class AuditLog {
   readonly #saltKey: Uint8Array;
@@ -91,12 +77,15 @@ export class AuditLog {
   readonly #states: AccountStates;
   readonly #postings: Postings;
   readonly #trees: StateTrees;
-  /** This is the index of the last seal, plus 1. */
+  /** Leaf index of the last seal plus 1, or 0 if there is no seal yet. */
   #sealBefore = 0;
   #open: OpenSeal | null = null;
   #cursor: AuditCursor = { row: 0n, event: 0 };
 
-  /** Throws AuditError `audit_differs` if the image's states are not those that its seal is of. */
+  /**
+   * Resumes from `image`, or starts an empty log if it is null. Throws `audit_differs` if the
+   * image's account states don't match the roots in its seal.
+   */
   constructor({ saltKey, hashes, hasher }: AuditLogOptions, image: AuditImage | null) {
     this.#saltKey = saltKey;
     this.#hashes = hashes;
@@ -108,7 +97,7 @@ export class AuditLog {
     if (image !== null) this.#load(image);
   }
 
-  /** The log has so many leaves. */
+  /** The number of leaves. */
   get size(): number {
     return this.#leaves.size;
   }
@@ -117,17 +106,19 @@ export class AuditLog {
     return this.#states.count;
   }
 
-  /** The next batch begins here. */
+  /** The position in the unit's books from which the next batch of records must be read. */
   get cursor(): AuditCursor {
     return this.#cursor;
   }
 
-  /** All accounts take so much memory. */
+  /** Memory used by the account states and their Merkle trees, in bytes. */
   get accountBytes(): number {
     return this.#states.bytes + this.#trees.bytes;
   }
 
-  /** Copies the states of at most `count` accounts, from this number on. */
+  /**
+   * Returns a copy of the states of at most `count` accounts, starting at account number `first`.
+   */
   statesFrom(first: number, count: number): Uint32Array {
     const length = Math.min(count, this.#states.count - first);
     const numbers = Uint32Array.from({ length }, (_, i) => first + i);
@@ -139,9 +130,9 @@ export class AuditLog {
   }
 
   /**
-   * Adds the records that follow. If the last one is a seal, it is worked out and returned. Throws
-   * AuditError `audit_differs` if the seal says anything else of the accounts than the records
-   * before it: the log is of no use from then on.
+   * Appends the next records. If the last one is an epoch seal, completes and returns it; otherwise
+   * returns null. Throws `audit_differs` if the seal's totals contradict the records before it,
+   * after which the log is unusable.
    */
   append(batch: AuditBatch): SealState | null {
     this.addUpToSeal(batch);
@@ -149,8 +140,8 @@ export class AuditLog {
   }
 
   /**
-   * Adds the records that follow, but leaves a seal at their end open. `finishSeal` must then come
-   * before any other record.
+   * Appends the next records, but leaves an epoch seal at their end unfinished. `finishSeal` must
+   * then be called before any further record is added.
    */
   addUpToSeal({ records, contents, cursor }: AuditBatch): void {
     invariant(this.#open === null, 'records follow a seal that is not finished');
@@ -165,7 +156,7 @@ export class AuditLog {
     this.#open = { record, content, changed: this.#states.takeChanged(), hashed: 0 };
   }
 
-  /** This is null if no seal is open. */
+  /** Progress of the epoch seal that `addUpToSeal` left unfinished, or null if there is none. */
   get openSeal(): SealProgress | null {
     if (this.#open === null) return null;
     const { record, changed, hashed } = this.#open;
@@ -173,7 +164,10 @@ export class AuditLog {
     return { timestamp, accounts: changed.length, hashed };
   }
 
-  /** Hashes at most so many more of the open seal's accounts, which leaves less to `finishSeal`. */
+  /**
+   * Hashes up to `count` more changed accounts of the unfinished seal, to spread the work of
+   * `finishSeal` over several calls.
+   */
   hashAccounts(count: number): void {
     const open = this.#open;
     invariant(open !== null, 'accounts are hashed without a seal');
@@ -182,7 +176,10 @@ export class AuditLog {
     open.hashed += some.length;
   }
 
-  /** Works out the open seal. Throws as `append` does. */
+  /**
+   * Completes the unfinished epoch seal and appends its leaf. Throws `audit_differs` if its totals
+   * contradict the records before it.
+   */
   finishSeal(): SealState {
     this.hashAccounts(this.#states.count);
     const seal = this.#seal(this.#open!);
@@ -207,7 +204,8 @@ export class AuditLog {
   }
 
   /**
-   * Records are added a tile at a time, so that what is in hand fits into the processor's cache.
+   * Appends records one tile (256 leaves) at a time, so that the working set fits into the CPU
+   * cache.
    */
   #add(records: Uint32Array, count: number): void {
     const salts = saltsFrom(this.#saltKey, this.size, count);
@@ -241,7 +239,10 @@ export class AuditLog {
     };
   }
 
-  /** The ledger machine has kept sums of its own, which come with the seal. */
+  /**
+   * Throws `audit_differs` unless the totals that the ledger's state machine put into the seal
+   * equal those replayed from the records.
+   */
   #check(record: Uint32Array, content: Uint32Array, groups: readonly Group[]): void {
     const own = new Uint32Array(groups.length * TOTAL_ROW_WORDS);
     for (const [i, { ledger, codeAndUnit, node }] of groups.entries()) {

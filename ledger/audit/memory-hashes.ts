@@ -2,7 +2,10 @@ import { HASH_BYTES } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
 import type { HashStore } from './hash-store.ts';
 
-/** Hashes are in memory, 32 bytes a leaf, for trees that live as long as a question does. */
+/**
+ * An in-memory store of Merkle tree hashes (32 bytes per leaf), for temporary trees that serve a
+ * single request.
+ */
 export class MemoryHashes implements HashStore {
   readonly #levels: Level[] = [];
 

@@ -23,15 +23,21 @@ import { copyRecord, readSafeU64, readU64 } from '../words.ts';
 import type { AuditBatch, AuditCursor } from './source.ts';
 
 /**
- * The books have this after a cursor: at least the transfer rows and events of the next `limit`
- * records, or of those up to the next seal.
+ * Input of `mergeRecords`: the rows that the books have after a cursor. They must cover at least
+ * the next `limit` audit records, or all records up to the next seal.
  */
 export interface BookedAfter {
-  /** TRANSFER rows ascend by row timestamp. */
+  /** Packed TRANSFER rows, ascending by row timestamp. */
   readonly rows: Uint32Array;
-  /** REQUESTED rows belong to these transfers, and ascend by timestamp. */
+  /**
+   * Packed REQUESTED rows, ascending by timestamp: the requested amounts of those transfers in
+   * `rows` that booked a different amount.
+   */
   readonly requested: Uint32Array;
-  /** EVENT rows ascend by sequence, and the last event is whole. */
+  /**
+   * Packed EVENT rows (changes other than transfers), ascending by sequence. An event may span
+   * several rows, and the last event is complete.
+   */
   readonly events: Uint32Array;
 }
 
@@ -41,9 +47,9 @@ const ROW_WORDS: typeof AUDIT_RECORD_WORDS = TRANSFER_ROW_WORDS;
 const ZERO = new Uint32Array(4);
 
 /**
- * Returns the records of a unit's log after the cursor, at most `limit`, and none after a seal. An
- * event comes after the transfer row whose time it has, before the next one. The records are
- * written into `room` if it is given, which must hold `limit` of them.
+ * Merges transfer rows and events into the audit log's next records: at most `limit`, ending at the
+ * first seal. An event follows the transfer row whose timestamp it has. The records are written
+ * into `buffer` if it is given, which must have space for `limit` of them.
  */
 export function mergeRecords(
   after: AuditCursor,
@@ -86,7 +92,9 @@ export function mergeRecords(
   return { records: to < records.length ? records.slice(0, to) : records, contents, cursor };
 }
 
-/** Returns where the rows from `row` on end that come before the event, `most` at the latest. */
+/**
+ * Returns the end offset of the transfer rows from `row` that precede the event, at most `most`.
+ */
 function endOfRun(
   rows: Uint32Array,
   row: number,
@@ -100,7 +108,7 @@ function endOfRun(
   return end;
 }
 
-/** The transfer row was booked before the event. */
+/** Whether the transfer row was booked before the event. */
 function isBefore(rows: Uint32Array, row: number, events: Uint32Array, event: number): boolean {
   const r = row + TransferRowWord.rowTimestamp;
   const e = event + EventRowWord.rowTimestamp;
@@ -113,8 +121,9 @@ function isOfRow(requested: Uint32Array, ask: number, rows: Uint32Array, row: nu
 }
 
 /**
- * Rows are as long as records, so one copy puts all bodies into their places, and the words between
- * them are written afterwards. Returns the REQUESTED row that comes next.
+ * Converts transfer rows to audit records, and returns the offset of the next unused REQUESTED row.
+ * Rows are as long as records, so one bulk copy places all bodies, and the words between them are
+ * written afterwards.
  */
 function writeTransfers(
   rows: Uint32Array,

@@ -1,11 +1,14 @@
-/** A page grows up to so many nodes; then another one begins, so that no growth copies much. */
+/**
+ * Log2 of the maximum number of nodes per page. Paging bounds how much is copied when the array
+ * grows.
+ */
 const PAGE_SHIFT = 10;
 const PAGE_NODES = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_NODES - 1;
 
 /**
- * Rows of words are found by number: nodes of a tree's level, and whatever else there is one of for
- * each account.
+ * A growable, paged array of fixed-size items: the nodes of one tree level, or any per-account
+ * data.
  */
 export class NodePages {
   readonly #nodeWords: number;
@@ -32,7 +35,7 @@ export class NodePages {
     return (node & PAGE_MASK) * this.#nodeWords;
   }
 
-  /** Adds pages for node `count - 1` and all before it. */
+  /** Grows the array to at least `count` nodes. */
   grow(count: number): void {
     while (this.#count < count) {
       const at = this.offsetOf(this.#count);

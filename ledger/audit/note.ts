@@ -4,9 +4,9 @@ import { verifyCosignature } from './cosignature.ts';
 import { AuditError } from './error.ts';
 import { isKeyName, KEY_TYPE, publicKeyObject, type SignerKey, type VerifierKey } from './key.ts';
 
-/** A note is a signed text in the form of C2SP signed-note. */
+/** A text with its signatures, as in C2SP signed-note. */
 export interface Note {
-  /** The text ends with a line feed. Signatures are over its UTF-8. */
+  /** The signed text, which ends with a line feed. Signatures cover its UTF-8 encoding. */
   readonly text: string;
   readonly signatures: readonly NoteSignature[];
 }
@@ -14,25 +14,25 @@ export interface Note {
 export interface NoteSignature {
   readonly name: string;
   readonly keyId: number;
-  /** The key id is left out. */
+  /** The signature bytes, without the key id that precedes them in the text form. */
   readonly signature: Uint8Array;
 }
 
-/** This key's signature was checked. */
+/** A key whose signature on a signed note has been verified. */
 export interface Signed {
   readonly key: VerifierKey;
-  /** A cosignature tells when it was made, in seconds since 1970; others have null. */
+  /** When a cosignature was made, in seconds since 1970. Null for other signatures. */
   readonly timeS: number | null;
 }
 
-/** A stranger may make us read a note of this length. */
+/** Maximum length of a signed note that is parsed, which bounds the work for untrusted input. */
 export const NOTE_CHARS_MAX = 1_000_000;
 export const SIGNATURES_MAX = 100;
 
 const SIGNATURE_LINE = /^\u2014 (\S+) (\S+)$/u;
 const KEY_ID_BYTES = 4;
 
-/** Signs with a key of the type Ed25519. */
+/** Signs the text of a C2SP signed note with an Ed25519 key. */
 export function signText(text: string, signer: SignerKey): NoteSignature {
   const signature = sign(null, Buffer.from(text), signer.privateKey);
   return { name: signer.name, keyId: signer.id, signature };
@@ -49,9 +49,7 @@ export function signatureLine({ name, keyId, signature }: NoteSignature): string
   return `\u2014 ${name} ${toBase64(bytes)}\n`;
 }
 
-/**
- * Throws `bad_note` unless every byte is as the specification has it. No signature is checked here.
- */
+/** Parses a C2SP signed note strictly, or throws `bad_note`. Does not verify the signatures. */
 export function parseNote(note: string): Note {
   if (note.length > NOTE_CHARS_MAX) throw badNote('it is too long');
   if (!isText(note)) throw badNote('it holds control characters, or is not valid Unicode');
@@ -64,7 +62,10 @@ export function parseNote(note: string): Note {
   return { text: note.slice(0, split + 1), signatures: lines.map(parseSignature) };
 }
 
-/** Throws `bad_note` unless this is one line as `signatureLine` writes it, here without its end. */
+/**
+ * Parses one signature line, without its line feed. Throws `bad_note` unless it is as
+ * `signatureLine` writes it.
+ */
 export function parseSignature(line: string): NoteSignature {
   const [, name = '', base64 = ''] = SIGNATURE_LINE.exec(line) ?? [];
   const bytes = fromBase64(base64);
@@ -75,8 +76,8 @@ export function parseSignature(line: string): NoteSignature {
 }
 
 /**
- * Tells which of these keys have signed the note, and perhaps none has. Others' signatures are
- * ignored, but a wrong one of a known key throws `bad_signature`: somebody has changed the note.
+ * Returns those of `keys` that have signed the note, possibly none. Signatures of unknown keys are
+ * ignored, but an invalid signature of a known key throws `bad_signature`.
  */
 export function signersOf({ text, signatures }: Note, keys: readonly VerifierKey[]): Signed[] {
   const signers = new Map<VerifierKey, Signed>();

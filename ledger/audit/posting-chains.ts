@@ -8,13 +8,19 @@ import { LEAF_HASHES_END } from './leaf-hashes.ts';
 const CHAIN = 2;
 const HASH_WORDS = HASH_BYTES / 4;
 const LEAVES_MAX = 4_096;
-/** A record has two postings at the most. Each may need a chain and a step of its own. */
+/**
+ * Maximum number of hash chain links in a batch. A record has at most 2 postings, and each may need
+ * its own chain and step.
+ */
 const LINKS_MAX = 2 * LEAVES_MAX;
-/** Chains are numbered from 1. Lanes with nothing to do work on chain 0. */
+/**
+ * Capacity of the table of hash chains. Chains are numbered from 1, and idle SIMD lanes work on the
+ * dummy chain 0.
+ */
 const CHAINS_MAX = LINKS_MAX + 1;
 
-// These are words of the hasher's memory. After the leaves each chain has its head, its account
-// and the step after its last link. Then each step has its links and their count.
+// Word offsets in the hasher's memory: the leaf hashes; per chain its head, its account and the
+// step after its last link; per step its links and their count.
 const LEAVES = LEAF_HASHES_END / 4;
 const HEADS = LEAVES + LEAVES_MAX * HASH_WORDS;
 const ACCOUNTS = HEADS + CHAINS_MAX * HASH_WORDS;
@@ -24,11 +30,13 @@ const LINK_COUNTS = LINKS + LINKS_MAX * LANES_MAX * LINK_WORDS;
 const END = LINK_COUNTS + LINKS_MAX;
 
 /**
- * Each account has a hash chain over its postings. The hasher makes several links in a step, but of
- * different chains, and records come in runs on one clearing account. So the links of thousands of
- * records are planned first, each in the earliest step that it can have.
+ * Maintains each account's hash chain over its postings. One SIMD step of the hasher extends
+ * several chains, but they must be different chains, and consecutive records often hit the same
+ * clearing account. So the links of thousands of records are scheduled first, each in the earliest
+ * possible step.
  *
- * The plan lies in the hasher's memory: until `finish` only LeafHashes may use the hasher as well.
+ * The schedule is kept in the hasher's memory: until `finish`, only `LeafHashes` may also use the
+ * hasher.
  */
 export class PostingChains {
   readonly #states: AccountStates;
@@ -38,8 +46,8 @@ export class PostingChains {
   #chains = 0;
   #steps = 0;
   /**
-   * The steps before this one are full, and no later one is: each of its chains has a link
-   * in the step before it too.
+   * The first hashing step with a free SIMD lane. No later step is full, because each of its chains
+   * also has a link in the step before.
    */
   #openStep = 0;
 
@@ -51,8 +59,8 @@ export class PostingChains {
   }
 
   /**
-   * Takes the leaf hashes of the next records, at most those of a tile, and returns the number of
-   * the first. The numbers are good until the next call.
+   * Buffers the leaf hashes of the next records (at most 256), and returns the buffer index of the
+   * first. The indexes are valid until the next call.
    */
   addLeaves(hashes: Uint32Array): number {
     const count = hashes.length / HASH_WORDS;
@@ -63,7 +71,7 @@ export class PostingChains {
     return first;
   }
 
-  /** A chain begins with the leaf that has created its account. */
+  /** Starts an account's hash chain with the leaf hash of the record that created the account. */
   begin(account: number, leaf: number): void {
     this.#setHead(account, LEAVES + leaf * HASH_WORDS);
   }
@@ -72,8 +80,9 @@ export class PostingChains {
     const words = this.#words;
     const page = this.#states.pageOf(account);
     const head = this.#states.offsetOf(account) + StateWord.head;
-    // While a head is in the hasher's memory, its first word in the state numbers its chain. A hash
-    // may begin with such a number too, but that chain is then another account's.
+    // While a head is in the hasher's memory, its first word in the account's state holds the
+    // chain's number. A real hash may begin with such a number too, but that chain then belongs to
+    // another account.
     let chain = page[head]! | 0;
     if (chain <= 0 || chain > this.#chains || words[ACCOUNTS + chain] !== account) {
       chain = ++this.#chains;
@@ -92,10 +101,10 @@ export class PostingChains {
     if (lane + 1 === this.#hasher.lanes) this.#openStep += 1;
   }
 
-  /** Makes all links, and gives the states their new heads. */
+  /** Computes all scheduled links, and writes the new chain heads to the account states. */
   finish(): void {
     const words = this.#words;
-    // The chain of a hot account goes on alone after all others have ended.
+    // The trailing steps have 1 link each, when a hot account's chain outlasts all others.
     let shared = this.#steps;
     while (shared > 0 && words[LINK_COUNTS + shared - 1] === 1) shared -= 1;
     for (let step = this.#openStep; step < shared; step += 1) {
@@ -129,7 +138,7 @@ export class PostingChains {
   }
 }
 
-/** The copy is spelled out, because a loop takes three times as long. */
+/** Copies a 32-byte hash. Unrolled, because a loop takes 3 times as long. */
 function copyHash(from: Uint32Array, fromAt: number, to: Uint32Array, toAt: number): void {
   to[toAt] = from[fromAt]!;
   to[toAt + 1] = from[fromAt + 1]!;

@@ -16,18 +16,24 @@ const DEBIT_ID = BODY + TransferWord.debitAccountId;
 const CREDIT_ID = BODY + TransferWord.creditAccountId;
 
 /**
- * Records are booked on the states of their accounts: on the balances, and on the chains over their
- * postings.
+ * Replays audit records on the account states: updates the balances, and extends each account's
+ * hash chain of postings.
  */
 export class Postings {
   readonly #states: AccountStates;
   readonly #chains: PostingChains;
-  /** Each record in hand has its Effect here. */
+  /** The `Effect` bits of each record in the current batch. */
   readonly #effects = new Uint8Array(TILE_HASHES);
-  /** Each of their postings that is not on a clearing account has its likely account here. */
+  /**
+   * The prefetched, probable account number for each posting of the current batch that is not on a
+   * clearing account, or -1.
+   */
   readonly #likely = new Int32Array(2 * TILE_HASHES);
   readonly #clearingId = new Uint32Array(4);
-  /** Records come in runs on one clearing account, so the last one is the likely one. */
+  /**
+   * Number of the last clearing account used, or -1. It is tried first, because consecutive records
+   * often use the same one.
+   */
   #clearing = -1;
 
   constructor(states: AccountStates, hasher: Hasher) {
@@ -36,8 +42,8 @@ export class Postings {
   }
 
   /**
-   * Adds `count` records from number `first` on, at most those of a tile, with their leaf hashes.
-   * The heads in the states are out of date until `finish`.
+   * Replays `count` records (at most 256) from index `first`, given their leaf hashes. The hash
+   * chain heads in the account states are invalid until `finish`.
    */
   add(records: Uint32Array, first: number, count: number, hashes: Uint32Array): void {
     const leaf = this.#chains.addLeaves(hashes);
@@ -83,7 +89,10 @@ export class Postings {
     states.lookAhead(hashes, next);
   }
 
-  /** `column` is 0 or CREDITS. */
+  /**
+   * Applies one side of a record to an account. `column` is 0 for the debit side, and CREDITS for
+   * the credit side.
+   */
   #post(
     account: number,
     effect: number,

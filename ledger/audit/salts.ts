@@ -2,8 +2,8 @@ import { createCipheriv } from 'node:crypto';
 import { SALT_BYTES } from '../audit-layout.ts';
 
 /**
- * Returns the salts of the leaves from number `first` on, SALT_BYTES each. Block i of AES in
- * counter mode is the encrypted i.
+ * Returns the salts of `count` leaves from index `first`, SALT_BYTES each. The salt of leaf i is
+ * the AES encryption of i, which is block i of the CTR key stream.
  */
 export function saltsFrom(key: Uint8Array, first: number, count: number): Uint8Array {
   const counter = Buffer.alloc(SALT_BYTES);

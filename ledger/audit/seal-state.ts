@@ -1,45 +1,54 @@
 import type { AuditCursor } from './source.ts';
 
-/** A proof of one account hashes the states of the subtree of this size that holds it. */
+/**
+ * Accounts per subtree of the accounts' Merkle tree whose root is stored. Proving one account
+ * rehashes only the states of its subtree.
+ */
 export const SUBTREE_STATES = 4_096;
 
-/** This is to be stored of the log as of a seal, so that a later process goes on from here. */
+/**
+ * What must be stored of an audit log at an epoch seal (balance snapshot), so that the log can
+ * resume there after a restart.
+ */
 export interface SealState {
   readonly epoch: number;
-  /** This was the unit's epoch before: the seal is that of all epochs after it. */
+  /** The unit's previous epoch. The seal serves for every epoch after it, up to `epoch`. */
   readonly after: number;
-  /** The seal's own leaf has this index. The log has one leaf more. */
+  /** Leaf index of the seal itself, so the log has `leaf + 1` leaves. */
   readonly leaf: number;
-  /** The timestamp is in ns since 1970. */
+  /** Time of the seal, in ns since 1970. */
   readonly timestamp: bigint;
   readonly accountCount: number;
-  /** The record has AUDIT_RECORD_WORDS, and is complete. */
+  /** The seal's audit record (AUDIT_RECORD_WORDS), with the Merkle roots filled in. */
   readonly record: Uint32Array;
   readonly content: Uint32Array;
-  /** The tree of the accounts has one of these hashes for each SUBTREE_STATES accounts. */
+  /** Subtree roots of the accounts' Merkle tree: one hash for each SUBTREE_STATES accounts. */
   readonly stateRoots: Uint8Array;
-  /** Reading goes on here after the seal. */
+  /** The position in the unit's books just after the seal, where reading resumes. */
   readonly cursor: AuditCursor;
   /**
-   * These accounts have changed since the seal before, ascending by number. They can be read once,
-   * before the next append.
+   * States of the accounts that have changed since the previous seal, ascending by account number.
+   * Can be iterated once, before the next append.
    */
   readonly changed: Iterable<StateChunk>;
 }
 
-/** A chunk has some thousand states at the most, and is good until the next one. */
+/** The states of up to a few thousand accounts. Valid only until the next chunk is read. */
 export interface StateChunk {
-  /** These are the accounts' numbers. */
+  /** Account numbers, which count a unit's accounts from 0 in order of creation. */
   readonly accounts: Uint32Array;
-  /** Each account has STATE_WORDS here, in the same order. */
+  /** The packed states, STATE_WORDS each, in the order of `accounts`. */
   readonly states: Uint32Array;
 }
 
-/** A log goes on from its newest stored seal. */
+/** The state of an audit log at a stored epoch seal, from which the log can resume. */
 export interface AuditImage {
   readonly leaf: number;
   readonly record: Uint32Array;
   readonly cursor: AuditCursor;
-  /** All accounts have STATE_WORDS here as of the seal, by number, in parts of any size. */
+  /**
+   * The packed states (STATE_WORDS each) of all accounts at the seal, ordered by account number, in
+   * chunks of any size.
+   */
   readonly states: Iterable<Uint32Array>;
 }

@@ -4,18 +4,26 @@ import { MemoryHashes } from './memory-hashes.ts';
 import { bytesOf, joinSumNodes, SUM_NODE_WORDS, sumNodeOf } from './sum-node.ts';
 import { addLeaves, rootsBeside } from './tree.ts';
 
-/** A group is the accounts of a ledger with one code, or one clearing account. */
+/**
+ * The totals of one account group: all accounts of a ledger that have the same code, or the
+ * clearing accounts for one other unit.
+ */
 export interface Group {
   readonly ledger: number;
-  /** The code and unit are as in StateWord. */
+  /**
+   * The account code in the low 16 bits. The high 16 have the other unit of a clearing account, or
+   * 0.
+   */
   readonly codeAndUnit: number;
-  /** The node has the group's totals, in SUM_NODE_WORDS. */
+  /**
+   * The root of the group's Merkle sum tree (SUM_NODE_WORDS), which contains the group's totals.
+   */
   readonly node: Uint32Array;
 }
 
 /**
- * All states of one seal are given in the order of their numbers, for proofs under its roots. They
- * take 33 bytes each.
+ * Rebuilds the Merkle trees of accounts and of totals for one epoch seal, to produce proofs under
+ * its roots. Takes 33 bytes of memory per account.
  */
 export class SealedStates {
   readonly #accounts = new MemoryHashes();
@@ -24,7 +32,7 @@ export class SealedStates {
   #groupHashes = new MemoryHashes();
   #count = 0;
 
-  /** Each state has STATE_WORDS. */
+  /** `parts` has the states of all accounts (STATE_WORDS each), ordered by account number. */
   constructor(parts: Iterable<Uint32Array>) {
     for (const states of parts) {
       for (let at = 0; at < states.length; at += STATE_WORDS) {
@@ -38,17 +46,20 @@ export class SealedStates {
     }
   }
 
-  /** Groups ascend by ledger, other unit and code. */
+  /**
+   * The totals of each account group, sorted by ledger, other unit (of a clearing account) and
+   * code.
+   */
   get groups(): readonly Group[] {
     return this.#groups!;
   }
 
-  /** Returns what proves the states of these accounts together (rootsBeside). */
+  /** Returns the Merkle multiproof for the states of the accounts with these numbers. */
   besideAccounts(accounts: Uint32Array): Uint8Array[] {
     return [...rootsBeside(this.#accounts, accounts, this.#count)];
   }
 
-  /** Returns what proves the totals of these groups together (rootsBeside). */
+  /** Returns the Merkle multiproof for the totals of the account groups at these indices. */
   besideGroups(indices: Uint32Array): Uint8Array[] {
     return [...rootsBeside(this.#groupHashes, indices, this.groups.length)];
   }
@@ -66,7 +77,7 @@ export class SealedStates {
   }
 }
 
-/** Makes the entry of a group in the tree over all of them. */
+/** Encodes an account group's totals as a leaf entry of the Merkle tree over all groups. */
 export function groupEntry({ ledger, codeAndUnit, node }: Group): Uint8Array {
   const entry = new Uint32Array(2 + SUM_NODE_WORDS);
   entry[0] = ledger;
@@ -75,11 +86,14 @@ export function groupEntry({ ledger, codeAndUnit, node }: Group): Uint8Array {
   return bytesOf(entry);
 }
 
-/** Keeps only complete subtrees at the right end of a group's totals tree. */
+/**
+ * Computes the root of an account group's Merkle sum tree incrementally, keeping only the complete
+ * subtrees on its right edge.
+ */
 class GroupTree {
   readonly #ledger: number;
   readonly #codeAndUnit: number;
-  /** The largest subtree comes first, and each is at least twice as large as the next. */
+  /** Roots of the complete subtrees, largest first. Each is at least twice as large as the next. */
   readonly #complete: { readonly size: number; readonly node: Uint32Array }[] = [];
 
   constructor(ledger: number, codeAndUnit: number) {

@@ -24,8 +24,8 @@ import {
   when,
 } from './wasm-code.ts';
 
-// The code makes SHA-256 (FIPS 180-4) of four or eight messages of one length at a time. It pads
-// them, and turns their blocks into the form that the rounds take.
+// Generates WebAssembly that computes SHA-256 (FIPS 180-4) of 4 or 8 equally long messages at a
+// time. This part pads the messages, and transposes their blocks for the rounds.
 
 const H = [
   0x6a09_e667, 0xbb67_ae85, 0x3c6e_f372, 0xa54f_f53a, 0x510e_527f, 0x9b05_688c, 0x1f83_d9ab,
@@ -36,11 +36,17 @@ const BLOCK_BYTES = BLOCK_WORDS * 4;
 const HASH_BYTES = HASH_WORDS * 4;
 const BYTE_VALUES = 256;
 
-/** The schedules of all tails lie after the memory of the rounds. */
+/**
+ * Address of the table of precomputed message schedules, one for each possible final block (tail)
+ * of a 65-byte message.
+ */
 const TAILS = ROUNDS_BYTES;
 export const SHA256_BYTES = TAILS + BYTE_VALUES * ROUNDS * 4;
 
-/** Writes what the code expects in the first SHA256_BYTES of its memory. */
+/**
+ * Writes the constant tables that the generated SHA-256 code expects in the first SHA256_BYTES of
+ * its memory.
+ */
 export function writeTables(memory: Uint32Array): void {
   writeConstants(memory);
   for (let byte = 0; byte < BYTE_VALUES; byte += 1) {
@@ -49,8 +55,8 @@ export function writeTables(memory: Uint32Array): void {
 }
 
 /**
- * Most messages are a prefix and two hashes. Their second block, the tail, has only one byte before
- * the padding, so there are few enough schedules to work them all out once.
+ * Returns the SHA-256 message schedule of the second block (tail) of a 65-byte message that ends in
+ * `byte`. Most messages are a prefix and 2 hashes, so all 256 such schedules are precomputed.
  */
 function tailSchedule(byte: number): Uint32Array {
   const words = new Uint32Array(ROUNDS);
@@ -67,31 +73,35 @@ function tailSchedule(byte: number): Uint32Array {
   return words;
 }
 
-// These are parameters of Hasher.hash.
+// Indexes of the WebAssembly parameters of `Hasher.hash`.
 const prefix = 0;
 const length = 1;
 const from = 2;
 const to = 3;
 const left = 4;
-// These i32 locals have the address of the block in hand, for each message of a vector: one byte
-// before its data, for the prefix takes one.
+// i32 locals with the address of the current block of each message in a vector. The address is 1
+// byte before the data, to leave space for the prefix.
 const next = range(5, VECTOR_LANES);
 const block = 9;
 const lastBlock = 10;
 const isTail = 11;
-/** The messages of the vector in hand begin with this one. */
+/** WebAssembly local: index of the first message in the current SIMD vector. */
 const firstLane = 12;
-/** The vector in hand lies so many bytes into the room of each word. */
+/**
+ * WebAssembly local: byte offset of the current SIMD vector within each word's slot
+ * (WORD_SLOT_BYTES).
+ */
 const offset = 13;
 const I32_LOCALS = 9;
-// These v128 locals are four words of the vector in hand, and room to turn them round.
+// v128 locals: 4 words of the current vector, and scratch space for transposing them.
 const w = range(14, VECTOR_LANES);
 const [abLow, abHigh, cdLow, cdHigh] = range(18, 4) as [number, number, number, number];
 const V128_LOCALS = 8;
 
 /**
- * The procedure is Hasher.hash, with the prefix in the highest byte. `rounds` is the number of the
- * `roundsProcedure` for as many lanes, and `singleRounds` that of the one for a last single message.
+ * Generates the WebAssembly function behind `Hasher.hash`, which takes the prefix in the highest
+ * byte. `rounds` is the function index of the `roundsProcedure` for `lanes` messages, and
+ * `singleRounds` the index of the variant for a last single message.
  */
 export function sha256Procedure(lanes: number, rounds: number, singleRounds: number): Procedure {
   const oneBlock = [
@@ -122,7 +132,10 @@ export function sha256Procedure(lanes: number, rounds: number, singleRounds: num
   return { parameters: 5, i32Locals: I32_LOCALS, v128Locals: V128_LOCALS, body };
 }
 
-/** Vectors after the last message are left out. */
+/**
+ * Generates a loop that runs `body` for each SIMD vector of 4 messages, skipping vectors after the
+ * last message.
+ */
 function forEachVector(lanes: number, body: Code): Code {
   return [
     ...set(firstLane, i32.const(0)),
@@ -154,7 +167,7 @@ function loadBlock(): Code {
   return [
     ...loadWords(BLOCK_WORDS, reverseBytes),
     ...when(i32.equal(get(block), i32.const(0)), addPrefix()),
-    // Lengths are 0 or 48 more than whole blocks, so the padding begins at one of two places.
+    // `length % 64` is 0 or 48, so the padding begins at one of 2 positions.
     ...when(
       i32.equal(get(block), get(lastBlock)),
       when(i32.and(get(length), i32.const(BLOCK_BYTES - 1)), pad(12), pad(0)),
@@ -162,14 +175,20 @@ function loadBlock(): Code {
   ];
 }
 
-/** No block follows a tail, so `next` is free to point at its schedule. */
+/**
+ * Generates code that loads the precomputed schedule of a 65-byte message's final block. No block
+ * follows, so the `next` pointers are reused for the table.
+ */
 function loadTail(): Code {
   const scheduleOf = (local: number) =>
     i32.add(i32.const(TAILS), i32.mul(i32.loadByte(get(local)), i32.const(ROUNDS * 4)));
   return [...next.flatMap((local) => set(local, scheduleOf(local))), ...loadWords(ROUNDS, get)];
 }
 
-/** Fills the first `count` words of the schedule from where `next` points. */
+/**
+ * Generates code that fills the first `count` words of the message schedule from the addresses in
+ * `next`.
+ */
 function loadWords(count: number, convert: (local: number) => Code): Code {
   return range(0, count / VECTOR_LANES).flatMap((part) => [
     ...w.flatMap((local, lane) => [
@@ -181,13 +200,19 @@ function loadWords(count: number, convert: (local: number) => Code): Code {
   ]);
 }
 
-/** The byte before the data may be anything, for the prefix takes its place. */
+/**
+ * Generates code that replaces the block's first byte, which was loaded from before the data, by
+ * the prefix.
+ */
 function addPrefix(): Code {
   const rest = v128.and(word(0), number(0x00ff_ffff));
   return setWord(0, v128.or(rest, v128.splat(get(prefix))));
 }
 
-/** Word `end` has the last byte of the data. */
+/**
+ * Generates code that adds SHA-256's padding and length to a block whose last data byte is in word
+ * `end`.
+ */
 function pad(end: number): Code {
   const last = v128.and(word(end), number(0xff00_0000));
   const bits = i32.add(i32.mul(get(length), i32.const(8)), i32.const(8));
@@ -218,7 +243,7 @@ function storeHashes(): Code {
   ]);
 }
 
-/** Word i of vector j becomes word j of vector i. */
+/** Generates code that transposes a 4 x 4 matrix: word i of vector j becomes word j of vector i. */
 function transpose([a, b, c, d]: readonly number[]): Code {
   const low = [0, 1, 2, 3, 16, 17, 18, 19, 4, 5, 6, 7, 20, 21, 22, 23];
   const high = low.map((byte) => byte + 8);
@@ -236,7 +261,7 @@ function transpose([a, b, c, d]: readonly number[]): Code {
   ];
 }
 
-/** The standard's words are big-endian. */
+/** Generates code that swaps the bytes of each word, because SHA-256's words are big-endian. */
 function reverseBytes(local: number): Code {
   const bytes = [3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12];
   return v128.shuffle(get(local), get(local), bytes);

@@ -13,11 +13,11 @@ import {
   when,
 } from './wasm-code.ts';
 
-// The code takes one block of several messages through the rounds of SHA-256 (FIPS 180-4), whose
-// names it uses. Word i of four messages lies in one vector, and that of four more in the next.
+// Generates WebAssembly for the rounds of SHA-256 (FIPS 180-4, whose names it uses) over one block
+// of several messages. One vector holds word i of 4 messages, and the next vector word i of 4 more.
 //
-// WebAssembly has vectors of 128 bits only. V8 can join two into one of 256 bits, but just where the
-// same is done to both, and the results are stored side by side with no other access between them.
+// WebAssembly has only 128-bit vectors. V8 can merge 2 into a 256-bit vector, but only where both
+// get the same operations, and the results are stored side by side with no other access in between.
 
 // biome-ignore format: eight a line, as in the standard
 const K = [
@@ -34,11 +34,11 @@ const K = [
 export const ROUNDS = 64;
 export const BLOCK_WORDS = 16;
 export const HASH_WORDS = 8;
-/** One word of all messages in hand has so much room. */
+/** Bytes reserved for one SHA-256 word of all 8 messages that are hashed in parallel. */
 export const WORD_ROOM_BYTES = 2 * VECTOR_BYTES;
 
-// The memory begins with the constants, the schedule of the block in hand, and the hashes so far.
-// V8 has too few registers for a schedule, and spills them badly.
+// Memory layout: the round constants, the current block's message schedule, and the intermediate
+// hashes. The schedule is in memory because V8 has too few registers for it, and spills them badly.
 const CONSTANTS = 0;
 export const SCHEDULE = CONSTANTS + ROUNDS * WORD_ROOM_BYTES;
 export const HASHES = SCHEDULE + ROUNDS * WORD_ROOM_BYTES;
@@ -49,9 +49,15 @@ export function writeConstants(memory: Uint32Array): void {
   memory.set(constants, CONSTANTS / 4);
 }
 
-/** This parameter is 0 if the schedule has only the words of the block. */
+/**
+ * WebAssembly parameter: nonzero if the message schedule is precomputed, 0 if it has only the
+ * block's 16 words.
+ */
 const isScheduled = 0;
-/** The rounds in hand begin so many bytes into the constants and the schedule. */
+/**
+ * WebAssembly local: byte offset of the current rounds within the round constants and the message
+ * schedule.
+ */
 const position = 1;
 const FIRST_VECTOR_LOCAL = 2;
 const LOCALS_A_VECTOR = 13;
@@ -59,7 +65,10 @@ const LOCALS_A_VECTOR = 13;
 type Operations = typeof i32 | typeof v128;
 type Eight = [number, number, number, number, number, number, number, number];
 
-/** Each vector has locals of its own: the variables a to h, and what a round works out. */
+/**
+ * Allocates the WebAssembly locals of one SIMD vector: SHA-256's variables a to h, and a round's
+ * temporaries.
+ */
 function localsOf(vector: number, ops: Operations) {
   const first = FIRST_VECTOR_LOCAL + vector * LOCALS_A_VECTOR;
   const [t1, aXorB, bXorC, x, y] = range(first + HASH_WORDS, 5) as Eight;
@@ -78,8 +87,9 @@ function localsOf(vector: number, ops: Operations) {
 type Vector = ReturnType<typeof localsOf>;
 
 /**
- * The procedure adds the block at the start of SCHEDULE to HASHES, in the first 1, 4 or 8 lanes. A
- * single lane is worked on in plain registers, which can rotate and so need fewer steps.
+ * Generates SHA-256's compression function, which adds the block at SCHEDULE to HASHES for the
+ * first 1, 4 or 8 messages. A single message uses scalar registers, which have a rotate
+ * instruction.
  */
 export function roundsProcedure(lanes: number): Procedure {
   const ops = lanes === 1 ? i32 : v128;
@@ -113,7 +123,10 @@ function begin(vector: Vector): Code {
   ];
 }
 
-/** A pass of the loop has eight rounds, after which each variable is back in its place. */
+/**
+ * Generates the loop over the rounds up to `end`. It is unrolled 8 times, after which each variable
+ * is back in its own local.
+ */
 function roundsUpTo(end: number, oneRound: (i: number) => Code): Code {
   return repeat(
     [...range(0, 8).flatMap(oneRound), ...advance(position, 8 * WORD_ROOM_BYTES)],
@@ -123,7 +136,7 @@ function roundsUpTo(end: number, oneRound: (i: number) => Code): Code {
 
 function round(vector: Vector, i: number): Code {
   const { ops, offset, variables, t1, aXorB, bXorC } = vector;
-  // In place of moving all variables on by one, each round takes them from one place further back.
+  // Instead of shifting all variables by one, each round reads them from one position further back.
   const [a, b, , d, e, f, g, h] = range(0, 8).map((v) => variables[(v - i + 16) % 8]!) as Eight;
   const sum1 = xor(
     ops,
@@ -140,7 +153,7 @@ function round(vector: Vector, i: number): Code {
     ops.rotateRight(get(a), 13),
     ops.rotateRight(get(a), 22),
   );
-  // What is a ^ b now is b ^ c in the next round.
+  // This round's a ^ b is the next round's b ^ c.
   const majority = ops.xor(get(b), ops.and(get(aXorB), get(bXorC)));
   return [
     ...set(t1, ops.add(sum1, ops.add(choice, ops.add(get(h), input)))),
@@ -151,7 +164,7 @@ function round(vector: Vector, i: number): Code {
   ];
 }
 
-/** Works out word t of the schedule from earlier ones. */
+/** Generates code that computes word `t` of the message schedule from earlier words. */
 function scheduled(vector: Vector, t: number): Code {
   const { ops, x, y } = vector;
   const sigma0 = xor(
@@ -173,7 +186,10 @@ function scheduled(vector: Vector, t: number): Code {
   ];
 }
 
-/** Words of the schedule are counted from `position`. */
+/**
+ * Generates code that loads word `i` of the message schedule, counted from the current rounds
+ * (`position`).
+ */
 function word({ ops, offset }: Vector, i: number): Code {
   return ops.load(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset);
 }

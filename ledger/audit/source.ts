@@ -1,38 +1,41 @@
 /**
- * A reader of a unit's records stands after this row, and after this event. Both are 0 at the
- * beginning.
+ * A position in the stream of a unit's audit records: the last transfer row and the last event that
+ * were read. Both are 0 at the beginning.
  */
 export interface AuditCursor {
-  /** The last transfer row that was read has this row timestamp, in ns. */
+  /** Row timestamp of the last transfer row that was read, in ns. */
   readonly row: bigint;
   /**
-   * The last event that was read has this sequence. Events are what changes a unit's state and
-   * leaves no row.
+   * Sequence number of the last event that was read. An event is a change of the unit's state that
+   * has no transfer row, such as a new account.
    */
   readonly event: number;
 }
 
-/** A batch has the next records of a unit, in the order of its log. */
+/** Consecutive records of a unit, in the order of its audit log. */
 export interface AuditBatch {
-  /** Each record has AUDIT_RECORD_WORDS. What the audit log works out itself of a `seal` is 0. */
+  /**
+   * Packed records, AUDIT_RECORD_WORDS each. The fields of a `seal` record that the audit log
+   * computes itself are 0.
+   */
   readonly records: Uint32Array;
   /**
-   * Each `seal` and `slots` record has a hash that stands for a content. The contents are here, in
-   * order.
+   * The variable-length contents of the batch's `seal` and `slots` records, in order. The records
+   * hold only their hashes.
    */
   readonly contents: readonly Uint32Array[];
-  /** Reading goes on here. */
+  /** The position after the batch, from which the next batch is read. */
   readonly cursor: AuditCursor;
 }
 
 /**
- * The audit log reads the books of one unit, in SQLite and in the simulator. Only whole entries
- * show.
+ * Reads audit records from one unit's books, in SQLite or in the simulator. The records of one Raft
+ * entry become visible atomically.
  */
 export interface AuditSource {
   /**
-   * Returns at most `limit` records after the cursor. Fewer come only if there are no more yet, or
-   * after a seal, which ends its batch.
+   * Returns at most `limit` records after the cursor. Returns fewer only if there are no more yet,
+   * or at a seal, which ends its batch.
    */
   read(after: AuditCursor, limit: number): AuditBatch;
 }

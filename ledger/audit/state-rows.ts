@@ -11,12 +11,13 @@ const NODE = 1;
 const SUM_NODE = 3;
 const HASH_WORDS = HASH_BYTES / 4;
 
-// These are words of the hasher's memory: states in hand, hashes of them or of pairs, and the row.
+// Word offsets in the hasher's memory: the current states, the hashes of states or of pairs, and
+// the buffer of nodes.
 const STATES = HASHER_START / 4;
 const HASHES = STATES + ROW_NODES * STATE_WORDS;
 const ROW = HASHES + ROW_NODES * HASH_WORDS;
 
-/** The nodes are those of the tree over the states of all accounts. */
+/** Computes batches of nodes for the Merkle tree over the states of all accounts. */
 export class AccountRow implements NodeRow {
   readonly nodeWords = HASH_WORDS;
   readonly words: Uint32Array;
@@ -47,7 +48,10 @@ export class AccountRow implements NodeRow {
   }
 }
 
-/** The nodes are those of a totals tree. */
+/**
+ * Computes batches of nodes for a Merkle sum tree, whose nodes also carry the totals of the
+ * accounts below them.
+ */
 export class SumRow implements NodeRow {
   readonly nodeWords = SUM_NODE_WORDS;
   readonly words: Uint32Array;
@@ -56,7 +60,7 @@ export class SumRow implements NodeRow {
   readonly #members: NodePages;
   readonly #hasher: Hasher;
 
-  /** The tree is over the accounts with the numbers `members`. */
+  /** `members` has the numbers of the accounts that are the tree's leaves. */
   constructor(states: AccountStates, members: NodePages, hasher: Hasher) {
     this.words = hasher.words;
     this.#states = states;

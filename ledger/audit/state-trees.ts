@@ -12,14 +12,17 @@ import { AccountRow, SumRow } from './state-rows.ts';
 import { bytesOf } from './sum-node.ts';
 import { addLeaves, rootAt } from './tree.ts';
 
-/** The trees over all states are kept from one seal to the next. */
+/**
+ * The Merkle trees whose roots go into an epoch seal: one over all account states, and a sum tree
+ * for each account group. They are updated incrementally from one seal to the next.
+ */
 export class StateTrees {
   readonly #states: AccountStates;
   readonly #hasher: Hasher;
   readonly #accounts: ChangingTree;
-  /** Groups are found by ledger, then by code and unit. */
+  /** The sum tree of each account group, by ledger and then by `codeAndUnit`. */
   readonly #groups = new Map<number, Map<number, GroupTree>>();
-  /** The trees have so many accounts. */
+  /** The number of accounts in the trees. */
   #size = 0;
 
   constructor(states: AccountStates, hasher: Hasher) {
@@ -33,8 +36,8 @@ export class StateTrees {
   }
 
   /**
-   * `changed` are accounts that are new or have changed, ascending. They may come in several calls, in
-   * that order, and the roots hold once all have come.
+   * Rehashes the new or changed accounts, whose numbers must ascend. The list may be split over
+   * several calls, and the roots are valid after the last.
    */
   update(changed: Uint32Array): void {
     if (changed.length === 0) return;
@@ -66,7 +69,10 @@ export class StateTrees {
     return bytesOf(this.#accounts.subtrees(SUBTREE_STATES));
   }
 
-  /** Groups ascend by ledger, other unit and code. */
+  /**
+   * Returns the totals of each account group, sorted by ledger, other unit (of a clearing account)
+   * and code.
+   */
   groups(): Group[] {
     const groups = this.#allGroups().map((tree) => tree.group());
     return groups.sort((a, b) => a.ledger - b.ledger || a.codeAndUnit - b.codeAndUnit);
@@ -86,21 +92,24 @@ export class StateTrees {
   }
 }
 
-/** Returns the root over the totals of all groups, in the order in which they are given. */
+/** Returns the Merkle root over the totals of the account groups, in the given order. */
 export function totalsRoot(groups: readonly Group[]): Uint8Array {
   const hashes = new MemoryHashes();
   for (const [i, group] of groups.entries()) addLeaves(hashes, i, leafHash(groupEntry(group)));
   return rootAt(hashes, groups.length);
 }
 
-/** Each group has a totals tree. */
+/**
+ * The Merkle sum tree over the accounts that share a ledger, a code and, for clearing accounts, the
+ * other unit.
+ */
 class GroupTree {
   readonly ledger: number;
   readonly codeAndUnit: number;
-  /** These are the numbers of the group's accounts, ascending. */
+  /** Numbers of the group's accounts, ascending. */
   readonly #members = new NodePages(1);
   readonly #tree: ChangingTree;
-  /** These are places among the members, ascending. */
+  /** Indexes in `#members` of the accounts that have changed since the last `update`, ascending. */
   #changed: number[] = [];
 
   constructor(ledger: number, codeAndUnit: number, states: AccountStates, hasher: Hasher) {
@@ -113,7 +122,10 @@ class GroupTree {
     return this.#members.bytes + this.#tree.bytes;
   }
 
-  /** The account is new, or its state has changed. Accounts must come ascending. */
+  /**
+   * Records that an account is new or has changed. Calls must come in ascending order of account
+   * number.
+   */
   noteChange(account: number): void {
     const members = this.#members;
     const place = this.#placeOf(account);
@@ -133,11 +145,12 @@ class GroupTree {
     return { ledger: this.ledger, codeAndUnit: this.codeAndUnit, node: this.#tree.root() };
   }
 
-  /** Returns the place of the first member that is not before the account. */
+  /** Returns the index of the first member whose number is at least `account`. */
   #placeOf(account: number): number {
     const members = this.#members;
     let from = (this.#changed.at(-1) ?? -1) + 1;
-    // Changes lie close together in a large seal, so the search widens from the last one.
+    // Galloping search from the last change, because in a large seal the changes are close
+    // together.
     let end = from;
     for (let step = 1; end < members.count && this.#memberAt(end) < account; step *= 2) {
       from = end + 1;

@@ -4,14 +4,18 @@ import { BALANCES_WORDS } from '../layout.ts';
 import { copy } from '../u128.ts';
 import { sha256 } from './hash.ts';
 
-/** A node of a totals tree has the sums of what lies below it, and its hash binds them. */
+/**
+ * Size of a node of a Merkle sum tree: a hash, and the count and balance totals of the accounts
+ * below it. A parent's hash covers its children's totals.
+ */
 export const SUM_NODE_WORDS = 30;
 export const SumNodeWord = {
   hash: 0,
   accounts: 8,
   /**
-   * The sums are four u160 in the order of BALANCES_WORDS. Accounts and sums stand as in a TOTAL
-   * row. They are wider than a balance, because many accounts together may hold more than one can.
+   * The 4 balance totals, as u160 in the order of BALANCES_WORDS. They are wider than a balance,
+   * because a sum over many accounts can exceed 128 bits. Count and totals have the layout of a
+   * TOTAL row.
    */
   sums: 10,
 } as const;
@@ -20,7 +24,7 @@ const COLUMN_WORDS = BALANCES_WORDS / COLUMNS;
 const SUM_WORDS = 5;
 const SUM_NODE = Uint8Array.of(3);
 
-/** Makes the node of one account, from its state and the hash of that as a leaf. */
+/** Returns the sum tree's leaf node for one account, from its state and the state's leaf hash. */
 export function sumNodeOf(state: Uint32Array, leafHash: Uint8Array): Uint32Array {
   const node = new Uint32Array(SUM_NODE_WORDS);
   bytesOf(node).set(leafHash);
@@ -28,7 +32,9 @@ export function sumNodeOf(state: Uint32Array, leafHash: Uint8Array): Uint32Array
   return node;
 }
 
-/** Writes all but the hash of an account's node. */
+/**
+ * Writes the count (1) and the balances of an account's leaf node in a sum tree, but not its hash.
+ */
 export function writeAccountSums(
   states: Uint32Array,
   state: number,
@@ -53,7 +59,10 @@ export function joinSumNodes(left: Uint32Array, right: Uint32Array): Uint32Array
   return node;
 }
 
-/** Adds a node's sums to those of another. */
+/**
+ * Adds the account count and balance totals of the sum tree node at `added[addedNode]` to the node
+ * at `nodes[node]`.
+ */
 export function addSums(
   nodes: Uint32Array,
   node: number,
@@ -80,7 +89,7 @@ function addNumber(
     sums[at + word] = sum;
     carry = sum > 0xffff_ffff ? 1 : 0;
   }
-  // No one could tell from a sum that it has begun again at zero.
+  // An overflow would otherwise go undetected.
   invariant(carry === 0, 'a total is past its 160 bits');
 }
 

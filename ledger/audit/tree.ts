@@ -3,7 +3,7 @@ import { invariant } from '../invariant.ts';
 import { emptyRoot, nodeHash, rootOfAll } from './hash.ts';
 import { type HashStore, TILE_HASHES } from './hash-store.ts';
 
-// This file has RFC 6962 trees over stored hashes. Names in brackets are those of its section 2.1.
+// RFC 6962 Merkle trees over stored hashes. Names in square brackets are from its section 2.1.
 // Sizes and indices go up to 2^53.
 
 export interface TreeHead {
@@ -11,12 +11,18 @@ export interface TreeHead {
   readonly root: Uint8Array;
 }
 
-/** Adds leaf hashes to a log of `size` leaves, and roots of the tiles that they fill. */
+/**
+ * Appends leaf hashes to a Merkle tree of `size` leaves, and stores the roots of the tiles (256
+ * hashes) that they complete.
+ */
 export function addLeaves(store: HashStore, size: number, hashes: Uint8Array): void {
   addHashes(store, 0, size, hashes);
 }
 
-/** Adds hashes at a higher level, from number `index` on, and roots of the tiles that they fill. */
+/**
+ * Stores hashes in one level of a Merkle tree from `index` on, and in the levels above the roots of
+ * the tiles (256 hashes) that they complete.
+ */
 export function addHashes(
   store: HashStore,
   level: number,
@@ -35,14 +41,14 @@ export function addHashes(
   addHashes(store, level + 1, first, roots);
 }
 
-/** Returns the root over the first `size` leaves. [MTH] */
+/** Returns the Merkle root over the first `size` leaves (MTH in RFC 6962). */
 export function rootAt(store: HashStore, size: number): Uint8Array {
   return size === 0 ? emptyRoot() : rootOf(store, 0, size);
 }
 
 /**
- * Proves leaf `index` of a tree of `size` leaves, by the hashes beside its way up, lowest first.
- * [PATH]
+ * Returns the inclusion proof for leaf `index` in a tree of `size` leaves: the sibling hashes on
+ * its path, lowest first (PATH in RFC 6962).
  */
 export function inclusionProof(store: HashStore, index: number, size: number): Uint8Array[] {
   invariant(index >= 0 && index < size, 'a proof of a leaf that is not in the tree');
@@ -63,8 +69,8 @@ export function inclusionProof(store: HashStore, index: number, size: number): U
 }
 
 /**
- * Proves that a tree of `size` leaves begins with all of the one that had `oldSize`, 1 or more.
- * [PROOF]
+ * Returns the proof that the tree of `size` leaves extends the tree of `oldSize` leaves, which must
+ * be at least 1 (PROOF in RFC 6962).
  */
 export function consistencyProof(store: HashStore, oldSize: number, size: number): Uint8Array[] {
   invariant(
@@ -84,14 +90,14 @@ export function consistencyProof(store: HashStore, oldSize: number, size: number
       from = middle;
     }
   }
-  // Who verifies has the old root: from 0 on this is it.
+  // If `from` is 0, this subtree is the old tree, whose root the verifier already has.
   if (from > 0) proof.push(rootOf(store, from, to));
   return proof.reverse();
 }
 
 /**
  * Returns the roots of the complete subtrees that cover the first `size` leaves, largest first: one
- * for each 1 in the binary form of `size`. With them the root can be followed over later leaves.
+ * for each 1 bit of `size`. They suffice to compute the root after further appends.
  */
 export function frontierAt(store: HashStore, size: number): Uint8Array[] {
   const roots: Uint8Array[] = [];
@@ -104,8 +110,8 @@ export function frontierAt(store: HashStore, size: number): Uint8Array[] {
 }
 
 /**
- * Yields the roots of the largest subtrees without any of the leaves `numbers`, which ascend, from
- * left to right. With those leaves they make the root.
+ * Yields a Merkle multiproof for the leaves at the ascending indexes `numbers`: the roots of the
+ * largest subtrees that contain none of them, from left to right.
  */
 export function* rootsBeside(
   store: HashStore,
@@ -127,8 +133,8 @@ export function* rootsBeside(
 }
 
 /**
- * Returns how many leaves are left of the root of a tree of 2 leaves or more: the largest power of
- * two below `size`.
+ * Returns the number of leaves in the left subtree of a tree of at least 2 leaves: the largest
+ * power of 2 below `size`.
  */
 export function leftSize(size: number): number {
   return powerOfTwoUpTo(size - 1);
@@ -140,7 +146,7 @@ function powerOfTwoUpTo(value: number): number {
   return power;
 }
 
-/** Returns the root over leaves [from, to), which a tree has as a subtree. */
+/** Returns the root over the leaves [from, to), which must be a subtree. */
 function rootOf(store: HashStore, from: number, to: number): Uint8Array {
   let level = 0;
   let tile = 1;

@@ -1,5 +1,5 @@
-// Instructions of WebAssembly are bytes: an expression leaves one value, a statement none. Only
-// those are here that the hasher needs.
+// A minimal WebAssembly assembler, with only the instructions that the hasher needs. Code is a list
+// of bytes: an expression leaves 1 value on the stack, and a statement none.
 
 export type Code = readonly number[];
 
@@ -35,14 +35,14 @@ export const i32 = {
   shiftRight: (a: Code, bits: number): Code => [...a, ...i32.const(bits), 0x76],
   rotateRight: (a: Code, bits: number): Code => [...a, ...i32.const(bits), 0x78],
   equal: (a: Code, b: Code): Code => [...a, ...b, 0x46],
-  /** Both numbers are signed. */
+  /** Signed comparison `a > b`. */
   greater: (a: Code, b: Code): Code => [...a, ...b, 0x4a],
 };
 
 export const VECTOR_LANES = 4;
 export const VECTOR_BYTES = 16;
 
-/** A v128 is a vector of four 32-bit numbers. */
+/** WebAssembly SIMD instructions on a v128, treated as a vector of 4 32-bit integers. */
 export const v128 = {
   load: (address: Code, offset: number): Code => [
     ...address,
@@ -57,7 +57,7 @@ export const v128 = {
     0,
     ...unsigned(offset),
   ],
-  /** All four numbers are the same. */
+  /** Emits a vector with `value` in all 4 elements. */
   splat: (value: Code): Code => [...value, ...vector(0x11)],
   /** Picks bytes of a (0 to 15) and b (16 to 31), in the order of `bytes`. */
   shuffle: (a: Code, b: Code, bytes: Code): Code => [...a, ...b, ...vector(0x0d), ...bytes],
@@ -67,7 +67,9 @@ export const v128 = {
   add: (a: Code, b: Code): Code => [...a, ...b, ...vector(0xae)],
   shiftLeft: (a: Code, bits: number): Code => [...a, ...i32.const(bits), ...vector(0xab)],
   shiftRight: (a: Code, bits: number): Code => [...a, ...i32.const(bits), ...vector(0xad)],
-  /** Vectors have no instruction for this, so `a` is worked out twice. */
+  /**
+   * Rotates with 2 shifts, because there is no vector rotate instruction. `a` is evaluated twice.
+   */
   rotateRight: (a: Code, bits: number): Code =>
     v128.xor(v128.shiftRight(a, bits), v128.shiftLeft(a, 32 - bits)),
 };
@@ -80,7 +82,7 @@ export function when(condition: Code, then: Code, otherwise: Code = []): Code {
   return [...condition, 0x04, 0x40, ...then, 0x05, ...otherwise, 0x0b];
 }
 
-/** Runs the body once, and again as long as the condition is true. */
+/** Emits a do-while loop: runs `body` once, and repeats it while `again` is true. */
 export function repeat(body: Code, again: Code): Code {
   return [0x03, 0x40, ...body, ...again, 0x0d, 0, 0x0b];
 }
@@ -90,12 +92,15 @@ export function advance(local: number, by: number): Code {
   return set(local, i32.add(get(local), i32.const(by)));
 }
 
-/** Procedures are numbered from 0, in the order in which their module has them. */
+/** Emits a call of the function with index `procedure`, counted from 0 in the module's order. */
 export function call(procedure: number, ...values: readonly Code[]): Code {
   return [...values.flat(), 0x10, ...unsigned(procedure)];
 }
 
-/** A procedure takes and changes i32 parameters, has its locals after them, and returns nothing. */
+/**
+ * A WebAssembly function that takes `parameters` i32 values and returns nothing. Its locals are
+ * numbered after the parameters, i32 before v128.
+ */
 export interface Procedure {
   readonly parameters: number;
   readonly i32Locals: number;
@@ -103,7 +108,10 @@ export interface Procedure {
   readonly body: Code;
 }
 
-/** Makes a module that exports the procedures, and imports its memory as `env.memory`. */
+/**
+ * Assembles a WebAssembly module that exports the functions under their names, and imports its
+ * memory as `env.memory`.
+ */
 export function moduleOf(named: Readonly<Record<string, Procedure>>): Uint8Array<ArrayBuffer> {
   const procedures = Object.values(named);
   const memory = [...name('env'), ...name('memory'), 2, 0, 1];

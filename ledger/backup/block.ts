@@ -12,27 +12,30 @@ import {
 import { TransferFlag, TransferWord, WORD_BYTES } from '../layout.ts';
 import { joinRows } from '../state/seals.ts';
 
-/** A run of one unit's records, with all else that it takes to make books of them. */
+/**
+ * Consecutive audit records of one unit in a backup, with the extra data needed to rebuild the
+ * unit's books from them.
+ */
 export interface Block {
   readonly records: Uint32Array;
-  /** The contents of the seals and slot maps among the records, in order. */
+  /** The variable-length contents of the `seal` and `slots` records, in order. */
   readonly contents: readonly Uint32Array[];
   /**
-   * The places in `records` of the voids that asked for the amount 0, in ascending order. A record
-   * has 0 both for that and for no other amount than the booked one.
+   * Word offsets in `records`, ascending, of the voids that requested the amount 0. The record
+   * can't show this, because its requested amount is also 0 when it equals the booked amount.
    */
   readonly zeroVoids: Uint32Array;
 }
 
 export interface BlockWithNotes extends Block {
-  /** Each record of a note has its packed note here, in order (notes.ts). */
+  /** The packed transfer note for each `note` record, in order. */
   readonly notes: readonly Uint32Array[];
 }
 
 const { body } = AuditRecordWord;
 const VOID = TransferFlag.voidPendingTransfer << 16;
 
-/** Gives the places of all voids in `records`. */
+/** Returns the word offsets in `records` of all transfers that void a pending transfer. */
 export function voidsIn(records: Uint32Array): number[] {
   const places: number[] = [];
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
@@ -42,13 +45,18 @@ export function voidsIn(records: Uint32Array): number[] {
   return places;
 }
 
-/** The number of records comes first, then records, contents and voids. */
+/**
+ * Encodes a backup block: the number of records, then the records, the contents and `zeroVoids`.
+ */
 export function encodeBlock({ records, contents, zeroVoids }: Block): Uint32Array {
   const count = Uint32Array.of(records.length / AUDIT_RECORD_WORDS);
   return joinRows([count, records, ...contents, zeroVoids]);
 }
 
-/** Gives null if these words are no block, or if a content is not the one that its record names. */
+/**
+ * Decodes a backup block. Returns null if it is truncated, or if a content does not match the hash
+ * in its record.
+ */
 export function decodeBlock(words: Uint32Array): Block | null {
   let end = 1 + (words[0] ?? 0) * AUDIT_RECORD_WORDS;
   if (end > words.length) return null;

@@ -13,12 +13,13 @@ import { joinRows } from '../state/seals.ts';
 import { readSafeU64, writeSafeU64 } from '../words.ts';
 
 /**
- * Makes rows for the books of what all units, from unit 1 on, knew of crossings at one cut. Each
- * unit forgets its decisions up to the home unit's first open crossing, as it would at that unit's
- * next question. It keeps all later ones, since a gap would look like a lost entry.
+ * Converts the cross-unit transfer (crossing) state of all units at one consistent cut, from unit 1
+ * on, into rows for restored books. Each unit drops its decisions before the originating unit's
+ * first open crossing, as it would on that unit's next request. It keeps all later ones, because a
+ * gap would look like a lost entry.
  */
 export function crossingsForBooks(units: readonly CrossingRows[]): CrossingRows[] {
-  // The keys begin with the home unit and the far unit.
+  // The keys begin with the originating (home) unit and the deciding (far) unit.
   const kinds = new Map<string, number>();
   const finished = new Map<string, number>();
   for (const [i, { channels, opened }] of units.entries()) {
@@ -46,7 +47,8 @@ export function crossingsForBooks(units: readonly CrossingRows[]): CrossingRows[
       const homeUnit = row[DecisionRowWord.homeUnit];
       const sequence = readSafeU64(row, DecisionRowWord.sequence);
       if (sequence <= finishedBy(homeUnit)) continue;
-      // Only an open row tells the kind. A member of a chain is the kind that promises no row.
+      // Only an open crossing's row has the kind. The default, a chain member, is the kind that
+      // does not imply a booked row.
       row[DecisionRowWord.kind] =
         kinds.get(`${homeUnit}/${i + 1}/${sequence}`) ?? CrossingKind.chain;
       kept.push(row);

@@ -1,9 +1,11 @@
 /**
- * The records of a block have only the hashes of notes. Their contents are a file of their own, which
- * lacks those that were erased when the cut was made. Another small file lists the block's erasures, so
- * that a restore knows them all before it writes any text.
+ * Transfer notes in a backup. A block's records have only the notes' hashes. The contents are in a
+ * separate file, which omits notes that were already erased when the block was exported. Another
+ * small file lists the block's erasures, so that a restore knows them all before it writes any
+ * text.
  *
- * A text that is erased in the backup itself leaves its head in the file, in the form `archived`.
+ * A note that is erased in the backup itself keeps its header in the file, with the form
+ * `archived`.
  */
 import { kindAt } from '../audit/log.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
@@ -25,10 +27,16 @@ import { joinRows } from '../state/seals.ts';
 import { readSafeU64, writeSafeU64 } from '../words.ts';
 
 const { body } = AuditRecordWord;
-/** A listed erasure is the body of its record, and the index (u64) of its leaf. */
+/**
+ * Size of one item in a backup block's list of erasures: the body of the erasure record, and its
+ * leaf index (u64).
+ */
 const LISTED_WORDS = ERASURE_WORDS + 2;
 
-/** Gives the notes of the records that are not erased, packed and in order. `find` is `Books.notesAt`. */
+/**
+ * Returns the packed transfer notes of the `note` records, in order, omitting erased ones. `find`
+ * is `Books.notesAt`.
+ */
 export function contentsOf(
   records: Uint32Array,
   find: (keys: Uint32Array) => (Uint32Array | null)[],
@@ -48,8 +56,8 @@ export function contentsOf(
 }
 
 /**
- * Gives a note for each record of one, which is erased if `contents` lacks it. Gives null unless each of
- * the contents belongs to a record, and fits its hash.
+ * Returns a transfer note for each `note` record, marked as erased if it is missing from
+ * `contents`. Returns null unless each of the contents belongs to a record and matches its hash.
  */
 export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Array[] | null {
   const notes: Uint32Array[] = [];
@@ -70,12 +78,15 @@ export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Arra
   return next === contents.length ? notes : null;
 }
 
-/** The cut had the text of this note, which was later erased in the backup. */
+/** Whether the transfer note's text was in the backup at first, and was later erased there. */
 export function isStruck(notes: Uint32Array, at: number): boolean {
   return notes[at + NoteWord.form] === NoteForm.archived;
 }
 
-/** Gives what is left after an erasure of the note, or of the record's body, at `at`. */
+/**
+ * Returns the header that remains after erasing a transfer note. `at` is the offset of the note, or
+ * of its record's body.
+ */
 export function erasedNote(words: Uint32Array, at: number): Uint32Array {
   const head = new Uint32Array(NOTE_HEAD_WORDS);
   head.set(words.subarray(at, at + NOTE_BODY_WORDS));
@@ -83,7 +94,10 @@ export function erasedNote(words: Uint32Array, at: number): Uint32Array {
   return head;
 }
 
-/** Copies stored notes, and takes the texts from those that `isGone` picks. */
+/**
+ * Returns a copy of packed transfer notes in which those selected by `isGone` keep only their
+ * header, marked with `form`.
+ */
 export function withoutTexts(
   notes: Uint32Array,
   isGone: (note: Uint32Array) => boolean,
@@ -98,8 +112,9 @@ export function withoutTexts(
 }
 
 /**
- * Lists the erasures among the records, the first of which is leaf `first`. Refused transfers may be
- * many, so theirs are left out if the block has the note, and that without a content.
+ * Lists the note erasures among the records, which start at leaf index `first`. Erasures for
+ * refused transfers can be numerous, so they are omitted if the note is in the same block and
+ * already has no content.
  */
 export function erasuresOf(
   records: Uint32Array,
@@ -122,28 +137,32 @@ export function erasuresOf(
   return joinRows(listed);
 }
 
-/** The erasures that a backup has of one unit's notes. */
+/**
+ * Index of the erasures of one unit's transfer notes in a backup, so that a restore can omit the
+ * erased texts.
+ */
 export class Erasures {
-  /** The leaf of the last erasure, by id and timestamp. */
+  /** Leaf index of each note's last erasure, by transfer id and timestamp. */
   readonly #leaves = new Map<string, number>();
   readonly #size: number;
 
-  /** The restore ends with a log of `size` leaves. */
+  /** `size` is the number of audit log leaves at which the restore ends. */
   constructor(size: number, lists: readonly Uint32Array[] = []) {
     this.#size = size;
     for (const listed of lists) this.add(listed);
   }
 
-  /** Takes what `erasuresOf` has listed, in the order of the log. */
+  /** Adds a list from `erasuresOf`. Lists must be added in log order. */
   add(listed: Uint32Array): void {
     for (let at = 0; at < listed.length; at += LISTED_WORDS) {
       const leaf = readSafeU64(listed, at + ERASURE_WORDS);
-      // The restored cluster decides anew about a transfer that was refused after the cut.
+      // Ignore the erasure for a transfer refused after the restore point: the restored cluster
+      // decides that transfer again.
       if (leaf < this.#size || isAsked(listed, at)) this.#leaves.set(noteKey(listed, at), leaf);
     }
   }
 
-  /** Tells whether the note, whose record is this leaf, is erased later. */
+  /** Whether the transfer note whose record is at `leaf` is erased by a later record. */
   cover(note: Uint32Array, leaf: number): boolean {
     return this.#leaves.size > 0 && (this.#leaves.get(noteKey(note, 0)) ?? 0) > leaf;
   }

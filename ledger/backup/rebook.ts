@@ -24,24 +24,26 @@ import {
 const F = TransferFlag;
 const BODY = AuditRecordWord.body;
 
-/** The two accounts of this unit that a row moves money between. */
+/**
+ * The 2 accounts of this unit between which a record moves money. One may be a clearing account.
+ */
 interface Sides {
   readonly debit: AccountHandle;
   readonly credit: AccountHandle;
-  /** These are bits of Effect. */
+  /** Bit flags of `Effect`: how the record changes the pending and posted balances. */
   readonly effect: number;
 }
 
 /**
- * Books the `transfer` records of an audit log once more, by the steps that booked them first. No
- * rule is asked, for the log holds only what was allowed.
+ * Replays the `transfer` records of an audit log on a ledger state, with the same primitives that
+ * booked them. It checks no rules, because the log contains only accepted transfers.
  */
 export class Rebooking {
   readonly #state: LedgerState;
-  /** The rows of pending transfers that nothing has resolved so far, by id. */
+  /** Rows of the pending transfers that are not yet posted, voided or expired, by id. */
   readonly #pending = new Map<string, Uint32Array>();
 
-  /** `pending` has the rows of the transfers that are pending in this state. */
+  /** `pending` has the rows of the transfers that are pending in `state`. */
   constructor(state: LedgerState, pending: Iterable<Uint32Array>) {
     this.#state = state;
     for (const row of pending) this.#pending.set(keyOf(row, TransferWord.id), row);
@@ -58,7 +60,8 @@ export class Rebooking {
     const idWord = ending === PendingState.expired ? TransferWord.id : TransferWord.pendingId;
     const pending = ending === null ? null : this.#takePending(records, body + idWord);
 
-    // A post gives back all that was pending before its row is booked, whatever it posts of it.
+    // A post releases the whole pending amount before its row is booked, however much of it is
+    // posted.
     if (pending !== null) this.#move(takeFromColumn, sides, false, pending, 0);
     else if (sides.effect & Effect.takesPending)
       this.#move(takeFromColumn, sides, false, records, body);
@@ -121,7 +124,10 @@ export class Rebooking {
     );
   }
 
-  /** A clearing account is never closed. */
+  /**
+   * Closes or reopens the accounts that the transfer's closing flags name. A clearing account is
+   * never closed.
+   */
   #close({ debit, credit, effect }: Sides, flags: number, isClosed: boolean): void {
     if (flags & F.closingDebit && !(effect & Effect.clearsDebit))
       setClosed(this.#state, debit, isClosed);
@@ -135,7 +141,7 @@ export class Rebooking {
     const row = rows.wordsOf(serial).slice(at, at + TRANSFER_ROW_WORDS);
     this.#pending.set(keyOf(row, TransferWord.id), row);
     this.#setDeadline(row);
-    // A pending transfer that has crossed expires in its home unit alone.
+    // A cross-unit pending transfer times out only in its debit account's unit.
     notePending(this.#state, row[TransferWord.timeout] !== 0 && leg !== RowKind.creditSide);
   }
 
@@ -153,7 +159,10 @@ export class Rebooking {
   }
 }
 
-/** Tells what a row makes of a pending transfer; null if it ends none. */
+/**
+ * Returns the state in which a row leaves a pending transfer (posted, voided or expired), or null
+ * if it ends none.
+ */
 function endingOf(leg: number, flags: number): PendingState | null {
   if (leg >= RowKind.expiry) return PendingState.expired;
   if (flags & F.postPendingTransfer) return PendingState.posted;

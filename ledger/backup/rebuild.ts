@@ -1,25 +1,24 @@
 /**
- * A backup is not a copy of database files. It holds the records of the units' audit logs, in cuts
- * that each end at the seals of one epoch (cut.ts, block.ts). Those seals are one consistent cut
- * over all units, and the records can be checked against signed checkpoints. This folder has the
- * format of a cut and turns records back into books. tools/backup/ stores and checks the files.
+ * Restores a unit's books from a backup. A backup is not a copy of database files: it holds the
+ * records of the units' audit logs, in increments (cuts) that each end at the seals of one epoch
+ * (cut.ts, block.ts). Those seals are a consistent snapshot of all units, and the records can be
+ * checked against signed checkpoints. tools/backup/ stores and checks the files, and
+ * docs/reference/storage-formats.md describes them.
  *
- * `Rebuild` books the records on an empty `LedgerState`, or on that of a base, with the same steps
- * that booked them first, and gives folds that any books can commit. It tests no rule (rebook.ts): the log holds
- * only what was allowed, so the outcome does not depend on the rules of the release that restores.
- * At each seal the totals must equal those in the seal, or it throws.
+ * `Rebuild` replays the records on an empty `LedgerState`, or on that of a base backup, and returns
+ * write batches that any books can commit. It checks no rules (rebook.ts), so the result does not
+ * depend on the release that restores. It throws unless the totals match at each seal.
  *
- * Records don't tell all that a unit knew of transfers to other units. So a cut also has each
- * unit's open crossings, decisions and sequence numbers as of the seal. crossings.ts keeps the
- * decisions that may be asked for again, and the restored cluster completes what was open, as after
- * any change of leader.
+ * Records don't describe unfinished cross-unit transfers, so a cut also has each unit's open
+ * crossings, decisions and sequence numbers as of the seal (crossings.ts). The restored cluster
+ * completes them as after any change of leader.
  *
- * A note that the backup knows to be erased is restored without its text. If that erasure came after
- * the cut, it is recorded again behind the last seal, so that the new log accounts for it.
+ * A transfer note that the backup knows to be erased is restored without its text. If the erasure
+ * came after the cut, it is recorded again after the last seal, so that the new log accounts for
+ * it.
  *
- * The caller gives a unit's blocks in order from the first record on, or from the base on, ends with a seal, and takes
- * all units to the same epoch. Otherwise their clearing accounts would not agree.
- * docs/reference/storage-formats.md describes the files.
+ * The caller supplies a unit's blocks in order, from the first record or from the base, and ends
+ * with a seal. All units must end at the same epoch, or their clearing accounts would disagree.
  */
 import { kindAt } from '../audit/log.ts';
 import { bytesOf } from '../audit/sum-node.ts';
@@ -44,44 +43,53 @@ import type { BlockWithNotes } from './block.ts';
 import { type Erasures, erasedNote } from './notes.ts';
 import { Rebooking } from './rebook.ts';
 
-/** The log of a restored unit begins in this term, behind its books. */
+/** The Raft term that a restored unit's books record, and in which its log continues. */
 export const RESTORED_TERM = 1;
 
 const BODY = AuditRecordWord.body;
 const NO_ROWS = new Uint32Array(0);
 const NO_CROSSINGS: CrossingRows = { channels: NO_ROWS, opened: NO_ROWS, decisions: NO_ROWS };
-/** No id is looked up, so none is kept in memory. */
+/** Options that keep no transfer ids in memory, because a restore looks none up. */
 const NO_IDS = { residentTransfersMax: 0, idFilter: { bytesMax: 0, windowIds: 1 } };
 
-/** Books that were made of a base, and end with its seal. */
+/** The starting point of a restore from a base backup: books that end at the base's epoch seal. */
 export interface RebuildStart {
   readonly image: BooksImage;
-  /** The unit's log has so many leaves. */
+  /** Number of leaves in the unit's audit log at the base backup's seal. */
   readonly size: number;
-  /** These are the rows of the transfers that are still pending. */
+  /** Rows of the transfers that are still pending. */
   readonly pending: Iterable<Uint32Array>;
-  /** These kept notes are erased after the base, and the books got them without their texts. */
+  /**
+   * Transfer notes in the base backup that a later record erases. They were restored without their
+   * texts.
+   */
   readonly erased: readonly Uint32Array[];
 }
 
 /**
- * Makes a unit's books anew from the records of its audit log. They end exactly at a seal, even
- * where the unit reached that in the middle of an entry, as no books of a running server do.
+ * Rebuilds a unit's books by replaying the records of its audit log. The books end exactly at an
+ * epoch seal, even one in the middle of a Raft entry, which a running server's books never do.
  */
 export class Rebuild {
   readonly #state: LedgerState;
   readonly #rebooking: Rebooking;
   readonly #burnt = new WordBuffer();
   readonly #erasures: Erasures;
-  /** These notes were restored without their texts, and no record has erased them so far. */
+  /**
+   * Erasure records still owed, by note key: the transfer note was restored without its text, and
+   * no replayed record has erased it yet.
+   */
   readonly #toErase = new Map<string, Uint32Array>();
   #leaf = 0;
-  /** Folds count as entries, for each must advance the books. */
+  /**
+   * Synthetic Raft index. Each write batch counts as 1 entry, because a batch must advance the
+   * books' index.
+   */
   #index = 0;
-  /** This is null unless the last record was a seal. */
+  /** Content of the last record if that was an epoch seal, and otherwise null. */
   #lastSeal: Uint32Array | null = null;
 
-  /** `hashSeed` is that of MachineOptions, and decides no result. */
+  /** `hashSeed` seeds the in-memory hash tables, and affects no result. */
   constructor(unit: number, hashSeed: number, erasures: Erasures, start?: RebuildStart) {
     this.#erasures = erasures;
     this.#state = new LedgerState({ unit, hashSeed, ...NO_IDS });
@@ -95,7 +103,7 @@ export class Rebuild {
     for (const note of start.erased) this.#oweErasure(note);
   }
 
-  /** Takes the next records, and gives what the books get of them. */
+  /** Replays the next block of records, and returns the write batch for the books. */
   add({ records, contents, zeroVoids, notes }: BlockWithNotes): WriteBatch {
     let [content, zeroVoid, note] = [0, 0, 0];
     for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS, this.#leaf += 1) {
@@ -121,8 +129,8 @@ export class Rebuild {
   }
 
   /**
-   * Gives the last fold, once the records have ended with a seal. The unit goes on from the index
-   * and the time of that seal.
+   * Returns the last write batch. The records must have ended with an epoch seal, from whose index
+   * and time the unit continues.
    */
   finish(crossings: CrossingRows, membership: Uint8Array): WriteBatch {
     const seal = this.#seal;
@@ -131,7 +139,10 @@ export class Rebuild {
     return { ...this.#lastWriteBatch(crossings), membership };
   }
 
-  /** Gives the last fold of books that are to become a base. Nothing follows their seal. */
+  /**
+   * Returns the last write batch for books that will become a base backup. It sets the archive
+   * horizon at their last seal, and nothing follows that seal.
+   */
   finishAt(horizon: Omit<HorizonFields, 'row'>): WriteBatch {
     const { lastRowLo, lastRowHi } = this.#state;
     const row = readU64(Uint32Array.of(lastRowLo, lastRowHi), 0);
@@ -215,7 +226,8 @@ export class Rebuild {
       throughIndex: index,
       throughTerm: RESTORED_TERM,
       lastTimestamp,
-      // The digest tells whether replicas apply the same entries, and the new ones have had none.
+      // The digest shows whether replicas have applied the same entries, and the restored replicas
+      // have applied none.
       digest: EMPTY_DIGEST,
       ruleVersion: state.ruleVersion,
       membership: null,

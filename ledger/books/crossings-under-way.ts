@@ -5,28 +5,31 @@ import type { Seal } from '../state/seals.ts';
 import { readU64 } from '../words.ts';
 import { openRows, type UnitOf, u128At } from './settle-cut.ts';
 
-/** A transfer is open in the unit of its debit account, in that of its credit account, or in both. */
+/**
+ * A cross-unit transfer in flight, from its debit account's unit to its credit account's unit. It
+ * is open in either or both.
+ */
 export interface UnderWay {
   readonly ledger: number;
   readonly fromUnit: number;
   readonly toUnit: number;
 }
 
-/** Yields each transfer between two units that is open in the seals of one epoch, once. */
+/** Yields each cross-unit transfer that is open in the seals (snapshots) of one epoch, once. */
 export function* crossingsUnderWay(seals: readonly Seal[], unitOf: UnitOf): Generator<UnderWay> {
   const seen = new Set<string>();
   const record = OpenRowWord.record;
   for (const { unit, row } of openRows(seals)) {
-    // Such a row only goes round to confirm a refusal, and may name any ledger.
+    // A confirming attempt only checks a provisional refusal, and may name any ledger.
     if ((openFlagsOf(row) & OpenFlag.doomed) !== 0) continue;
     const fromUnit = unitOf(row, debitHome(row, record));
     const toUnit = unitOf(row, creditHome(row, record));
-    // A chain is open with all its members in each unit that waits, but only a unit that has a side
-    // of a member has tested its ledger.
+    // Each waiting unit has all transfers of a chain open, but only a unit with one of a transfer's
+    // accounts has checked its ledger.
     if (fromUnit === toUnit || (unit !== fromUnit && unit !== toUnit)) continue;
     if (isEarmarking(kindOf(row))) {
-      // All units have a member with the timestamp of its first one. A client may have used its id
-      // alone for something else in one of them.
+      // Deduplicate by id and timestamp, which all units share. A client may have reused the id
+      // alone in one of them.
       const id = u128At(row, record + TransferWord.id);
       const member = `${id}/${readU64(row, record + TransferWord.timestamp)}`;
       if (seen.has(member)) continue;

@@ -9,19 +9,25 @@ import { readU64 } from '../words.ts';
 
 const { rowTimestamp } = TransferRowWord;
 
-/** Rows within these row timestamps are given, both included. */
+/** A query over transfer rows: an inclusive range of row timestamps, a direction and a limit. */
 export interface RowBounds {
   readonly from: bigint;
   readonly to: bigint;
-  /** With this the newest rows come, newest first; else the oldest, oldest first. */
+  /** True selects the newest rows, newest first. False selects the oldest rows, oldest first. */
   readonly reversed: boolean;
   readonly limit: number;
 }
 
-/** Gets where a row lies, and whether it debits the account. False ends the walk. */
+/**
+ * Callback that receives a packed row's location, and whether the row debits the account. Returning
+ * false stops the iteration.
+ */
 export type RowVisitor = (words: Uint32Array, at: number, isDebit: boolean) => boolean;
 
-/** Returns the serials of the account's rows from serial `first` on, within the bounds. */
+/**
+ * Returns the serial numbers of an account's in-memory transfer rows that match the bounds,
+ * ignoring rows before serial `first`.
+ */
 export function dirtyAccountRows(
   state: LedgerState,
   accountId: Uint32Array,
@@ -40,9 +46,9 @@ export function dirtyAccountRows(
 }
 
 /**
- * Walks from the account's newest row back, as far as serial `first` or until `visit` says no.
- * Nothing is copied: a busy account may have most of what waits for the books. Returns the link of
- * the row visited last.
+ * Visits an account's in-memory transfer rows from the newest back to serial `first`, or until
+ * `visit` returns false. Nothing is copied, because a busy account may have most of the dirty rows.
+ * Returns the link (timestamp of the account's previous row) of the last row visited.
  */
 export function visitAccountRows(
   state: LedgerState,
@@ -67,7 +73,10 @@ export function visitAccountRows(
   return readU64(words, link);
 }
 
-/** The account is one of the row's sides, or the clearing account of a leg. */
+/**
+ * Whether the row debits the account, which must be one of the row's 2 accounts or its clearing
+ * account.
+ */
 function debits(words: Uint32Array, row: number, accountId: Uint32Array): boolean {
   return clearsDebit(words, row)
     ? !equal(words, row + TransferWord.creditAccountId, accountId, 0)

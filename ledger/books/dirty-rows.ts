@@ -12,13 +12,19 @@ import type { LedgerState } from '../state/state.ts';
 
 const { rowTimestamp } = TransferRowWord;
 
-/** Tells the state of a row's transfer, which is `none` unless the transfer is a pending one. */
+/**
+ * Returns the current `PendingState` of a row's transfer, or `none` if it was not created as a
+ * pending transfer.
+ */
 export function pendingStateOf(state: LedgerState, row: Uint32Array): PendingState {
   const isPending = (row[TransferWord.codeAndFlags]! & (TransferFlag.pending << 16)) !== 0;
   return isPending && isTransfer(row) ? state.ids.stateOf(row, 0) : PendingState.none;
 }
 
-/** Copies rows from serial `first` on, within these row timestamps. */
+/**
+ * Returns copies of at most `limit` in-memory transfer rows with timestamps from `from` to `to`
+ * inclusive, ignoring rows before serial `first`.
+ */
 export function dirtyRows(
   state: LedgerState,
   first: number,
@@ -37,7 +43,8 @@ export function dirtyRows(
 }
 
 /**
- * Returns what was asked for, of a row that the books don't have; null: it was what the row says.
+ * Returns the requested amount of a transfer row that is not yet written back, or null if it equals
+ * the booked amount.
  */
 export function dirtyRequested(state: LedgerState, timestamp: bigint): Uint32Array | null {
   const { requested } = state;
@@ -48,7 +55,7 @@ export function dirtyRequested(state: LedgerState, timestamp: bigint): Uint32Arr
   return requested.wordsOf(serial).slice(at, at + 4);
 }
 
-/** Copies an unfolded row, with its PendingState. */
+/** Returns a copy of an in-memory transfer row, with its current `PendingState` filled in. */
 export function copyRow(state: LedgerState, serial: number): Uint32Array {
   const { rows } = state.ids;
   const at = rows.offsetOf(serial);

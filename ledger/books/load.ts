@@ -15,7 +15,10 @@ import { earmark } from '../transfers/earmark.ts';
 import { isZero } from '../u128.ts';
 import type { BooksImage } from '../write-batch.ts';
 
-/** Fills a new state from the books. Transfers stay there: none is in memory at the start. */
+/**
+ * Loads a new ledger state from the stored books. Transfers are not loaded: they are looked up on
+ * demand.
+ */
 export function loadState(state: LedgerState, image: BooksImage): void {
   invariant(image.unit === state.unit, 'these are the books of another unit');
   state.digest = Digest.parse(image.digest);

@@ -20,7 +20,8 @@ import type { LedgerState } from '../state/state.ts';
 import { readSafeU64 } from '../words.ts';
 
 /**
- * Lists what apply of the entry may need to know and memory can't tell, in the order of its events.
+ * Lists, in event order, the ids and rows that applying the entry may need and that are not in
+ * memory. The caller reads them from the books first, so that apply does no I/O.
  */
 export function missingOf(state: LedgerState, entry: Entry, words: Uint32Array): Missing {
   const { ids } = state;
@@ -81,7 +82,8 @@ function askTransfer(state: LedgerState, event: number, words: Uint32Array, at: 
 }
 
 /**
- * A member of a chain that posts or voids is booked only now, and needs its pending transfer again.
+ * Requests the pending transfer of a linked post or void across units, which is booked only at its
+ * completion and then needs it again.
  */
 function askForMember(
   state: LedgerState,

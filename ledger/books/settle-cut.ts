@@ -1,8 +1,8 @@
 /**
- * The seals of one epoch are a consistent cut, but a transaction over units may be booked in some
- * of them only. A transfer or chain takes effect when the last unit of its route decides it. This
- * file tells what each account still lacks of the transactions that had taken effect in the cut,
- * and what it already shows of those that had not.
+ * The seals of one epoch are a consistent cut, but a cross-unit transaction may be booked in only
+ * some of them. A transfer or chain takes effect when the last unit on its route decides it. This
+ * file computes per-account adjustments: they add what is missing of the transactions that have
+ * taken effect within the cut, and remove what is visible of those that have not.
  */
 import { isEarmarking, kindOf } from '../crossing-kind.ts';
 import {
@@ -23,7 +23,7 @@ import { readSafeU64, readU64 } from '../words.ts';
 /** Returns the unit of the account whose id is at that offset. */
 export type UnitOf = (words: Uint32Array, at: number) => number;
 
-/** Amounts are in minor units. */
+/** The 4 balances of an account, or their totals over several accounts, in minor units. */
 export interface Sums {
   debitsPending: bigint;
   debitsPosted: bigint;
@@ -31,18 +31,21 @@ export interface Sums {
   creditsPosted: bigint;
 }
 
-/** The sums are to be added to one account's sealed balances. They may be negative. */
+/**
+ * An adjustment to one account's balances in an epoch snapshot, for one side of a cross-unit
+ * transfer that was in flight. The amounts are to be added, and may be negative.
+ */
 export interface Settlement extends Readonly<Sums> {
-  /** The account, or this part of a spread account, exists in the seal of this unit. */
+  /** The unit that has the account, or the affected part of a spread (sharded) account. */
   readonly unit: number;
   readonly accountId: bigint;
   readonly side: 'debit' | 'credit';
-  /** The transfer's other side is in that unit, which may be the same one. */
+  /** The unit of the transfer's other account. May equal `unit`. */
   readonly otherUnit: number;
   readonly ledger: number;
 }
 
-/** An OPEN row of a seal. */
+/** The packed row of an open cross-unit transfer, with the unit whose epoch seal lists it. */
 export interface OpenRow {
   readonly unit: number;
   readonly row: Uint32Array;
@@ -52,12 +55,12 @@ type Side = Settlement['side'];
 type Change = { readonly pending: bigint; readonly posted: bigint };
 
 const F = TransferFlag;
-/** A post with this amount takes all that was reserved. */
+/** The amount with which a post takes the whole pending amount. */
 const ALL = 2n ** 128n - 1n;
 
 /**
- * Returns what turns the sealed accounts into those after whole transactions. `seals` are of one
- * epoch, and of all units from 1 on.
+ * Returns the adjustments after which the sealed balances show each cross-unit transaction either
+ * completely or not at all. `seals` are the snapshots of one epoch, for all units from 1 on.
  */
 export function settleCut(seals: readonly Seal[], unitOf: UnitOf): Settlement[] {
   const decisionOf = decisionsIn(seals);
@@ -77,7 +80,8 @@ export function settleCut(seals: readonly Seal[], unitOf: UnitOf): Settlement[] 
         settlements.push(settlementOf(record, side, ofBooking(open.row, record), unitOf));
       }
     } else if (told === null) {
-      // The home unit has booked a post, a void or an expiry, and the far unit can't refuse it.
+      // The originating (home) unit has booked a post, void or expiry, which the far unit can't
+      // refuse.
       const record = recordOf(open.row, null);
       settlements.push(settlementOf(record, 'credit', ofBooking(open.row, record), unitOf));
     }
@@ -94,9 +98,9 @@ export function* openRows(seals: readonly Seal[]): Generator<OpenRow> {
 }
 
 /**
- * Returns a function that follows an open crossing along its route. If a unit there has booked it,
- * the result is the decision's amount (DecisionRowWord.amount), and else null. Seals list no
- * refusals.
+ * Returns a function that follows an open cross-unit transfer along its route to the deciding unit.
+ * It returns the decision's amount (`DecisionRowWord.amount`) if that unit has booked the transfer,
+ * and otherwise null. Seals list no refusals.
  */
 function decisionsIn(seals: readonly Seal[]): (open: OpenRow) => bigint | null {
   const booked = new Map<string, bigint>();
@@ -128,7 +132,10 @@ function keyOf(asker: number, asked: number, words: Uint32Array, sequenceAt: num
   return `${asker}/${asked}/${readSafeU64(words, sequenceAt)}`;
 }
 
-/** Copies the row's record, with the amount that is booked. `told` is the decision's amount. */
+/**
+ * Returns a copy of an open row's transfer record, with the amount that is actually booked.
+ * `decided` is the deciding unit's amount, or null.
+ */
 function recordOf(row: Uint32Array, told: bigint | null): Uint32Array {
   const record = row.slice(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
   const flags = flagsOf(record);
@@ -143,7 +150,10 @@ function recordOf(row: Uint32Array, told: bigint | null): Uint32Array {
   return record;
 }
 
-/** A `hold` has made the amount pending where the crossing started. */
+/**
+ * Returns the adjustment for the side on which a cross-unit transfer started with a reservation,
+ * which made the amount pending. `counts` is whether the transfer has taken effect.
+ */
 function ofHold(record: Uint32Array, counts: boolean): Change {
   const amount = u128At(record, TransferWord.amount);
   if (!counts) return { pending: -amount, posted: 0n };
@@ -151,7 +161,10 @@ function ofHold(record: Uint32Array, counts: boolean): Change {
   return { pending: -posted, posted };
 }
 
-/** Returns what a side books that shows nothing of the row yet. */
+/**
+ * Returns the balance change for a side that has booked nothing of the open cross-unit transfer
+ * yet.
+ */
 function ofBooking(row: Uint32Array, record: Uint32Array): Change {
   const flags = flagsOf(record);
   const amount = u128At(record, TransferWord.amount);

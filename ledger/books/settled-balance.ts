@@ -10,8 +10,9 @@ import {
 const COLUMNS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'] as const;
 
 /**
- * Adds the settled sums to each ledger, and a line to `wrong` where they don't balance. `codeOf`
- * returns the code of a settlement's account, which a seal does not have.
+ * Completes a trial balance with each ledger's `settled` sums, in which cross-unit transfers in
+ * flight count on both sides or on neither. Adds a line to `wrong` for each imbalance. `codeOf`
+ * returns the code of an adjusted account, which the seals don't have.
  */
 export function settledBalance(
   { settlements, ...balance }: SealedBalance,

@@ -6,8 +6,8 @@ import { type Settlement, type Sums, settleCut, type UnitOf, u128At } from './se
 export type { Sums };
 
 /**
- * The sums of all accounts of a ledger that have one code. Clearing accounts are by themselves,
- * under code 0. A spread account counts once for each unit.
+ * Totals of all accounts of a ledger that have one code. Clearing accounts are listed separately,
+ * under code 0. In `accounts`, a spread (sharded) account counts once per unit.
  */
 export interface CodeBalance extends Sums {
   readonly code: number;
@@ -15,15 +15,15 @@ export interface CodeBalance extends Sums {
 }
 
 /**
- * What a unit with debit accounts has sent to one with credit accounts is compared with what has
- * arrived there.
+ * Reconciles the clearing accounts of 2 units in one ledger: what `fromUnit`, which has the debit
+ * accounts, has sent, and what `toUnit` has received.
  */
 export interface ClearingPair {
   readonly fromUnit: number;
   readonly toUnit: number;
   /**
-   * This many crossings are on their way. They alone may make a difference between what was sent
-   * and what has arrived.
+   * Number of cross-unit transfers in flight. Only these may cause a difference between sent and
+   * received.
    */
   crossings: number;
   sentPending: bigint;
@@ -34,40 +34,46 @@ export interface ClearingPair {
 
 export interface LedgerBalance {
   readonly ledger: number;
-  /** The codes ascend. */
+  /** Totals by account code, ascending. */
   readonly codes: readonly CodeBalance[];
   /**
-   * These are the same codes but for the clearing accounts, after whole transfers and chains. A
-   * gateway's trial balance always has them (settled-balance.ts).
+   * Totals by account code, without clearing accounts, and with each transfer or chain in flight
+   * counted completely or not at all. Always set in a gateway's trial balance.
    */
   readonly settled?: readonly CodeBalance[];
-  /** The pairs ascend by both units. */
+  /** Sent and received amounts for each pair of units, sorted by `fromUnit` and then `toUnit`. */
   readonly pairs: readonly ClearingPair[];
 }
 
 export interface UnitCut {
   readonly unit: number;
-  /** The unit's seal has all that was booked up to and including this time, in ns. */
+  /** Time in ns up to which, inclusive, the unit's snapshot (seal) contains all bookings. */
   readonly timestamp: bigint;
 }
 
 export interface TrialBalance {
   readonly epoch: number;
-  /** The cuts ascend by unit. */
+  /** The time of each unit's snapshot, ascending by unit. */
   readonly cuts: readonly UnitCut[];
-  /** The ledgers ascend by number. */
+  /** The totals of each ledger, ascending by ledger number. */
   readonly ledgers: readonly LedgerBalance[];
-  /** Each line tells people what does not add up: there must be none. */
+  /** A readable description of each imbalance found. Empty if the books are correct. */
   readonly wrong: readonly string[];
 }
 
-/** The seals alone give no settled sums, because they lack the codes of the settlements' accounts. */
+/**
+ * A trial balance computed from the epoch seals alone. It has the adjustments for transfers in
+ * flight, but no `settled` sums, because seals don't have the adjusted accounts' codes.
+ */
 export interface SealedBalance extends TrialBalance {
   readonly settlements: readonly Settlement[];
 }
 
 interface Pair extends ClearingPair {
-  /** By the open crossings the sender has booked this much more than the receiver. */
+  /**
+   * How much more the sender has booked than the receiver, according to the open cross-unit
+   * transfers.
+   */
   readonly ahead: { pending: bigint; posted: bigint };
 }
 
@@ -78,7 +84,11 @@ interface Book {
 
 export const CLEARING = 0;
 
-/** Adds up the seals of one epoch, of all units from 1 on, as `Machine.sealOf` gives them. */
+/**
+ * Adds up the seals (balance snapshots) of one epoch, and checks that each unit balances and that
+ * the clearing accounts reconcile. `units` has the seals from unit 1 on, as `Machine.sealOf`
+ * returns them.
+ */
 export function trialBalance(
   epoch: number,
   units: readonly Uint32Array[],
@@ -111,7 +121,10 @@ export function trialBalance(
   };
 }
 
-/** Returns a line for each ledger in which debits are not credits, of one unit's TOTAL rows. */
+/**
+ * Returns a message for each ledger whose debits differ from its credits in one unit's packed TOTAL
+ * rows.
+ */
 export function unbalanced(totals: Uint32Array): string[] {
   const byLedger = new Map<number, Sums>();
   for (let at = 0; at < totals.length; at += TOTAL_ROW_WORDS) {
@@ -126,7 +139,7 @@ export function unbalanced(totals: Uint32Array): string[] {
   });
 }
 
-/** Returns a text with the sums, or null if debits equal credits. */
+/** Returns a description of the imbalance, or null if debits equal credits. */
 export function imbalanceOf(sums: Readonly<Sums>): string | null {
   const { debitsPending, creditsPending, debitsPosted, creditsPosted } = sums;
   if (debitsPending === creditsPending && debitsPosted === creditsPosted) return null;
@@ -190,7 +203,10 @@ function addTotals(books: Map<number, Book>, unit: number, { totals }: Seal): vo
   }
 }
 
-/** Once both sides of all transfers are settled, what was sent is what has arrived. */
+/**
+ * Adds an adjustment to the expected difference between what its pair of units has sent and
+ * received.
+ */
 function explain(books: Map<number, Book>, settlement: Settlement): void {
   const { unit, otherUnit, side } = settlement;
   if (unit === otherUnit) return;

@@ -1,24 +1,6 @@
 /**
- * This folder is the machine's side of the border to its books, the database that holds a unit's
- * state as of one index. It does no I/O. server/core/books/books.ts is the contract of the other
- * side.
- *
- * Changes leave in folds. A fold has all that whole entries have changed since the fold before, and
- * each account once, however often it changed. So a busy account costs one row in a fold. The
- * caller commits folds in order and reports each with `writtenBack`. Only then may its rows leave
- * memory, so that every row can be found in memory or in the books at any time. `dirtyBytes`
- * tells the caller when to fold, and when to hold back.
- *
- * State comes back in two ways. At a start load.ts reads the accounts, the seals and all that is
- * still open, and derives what is not stored, such as earmarks. Transfers stay in the books, and
- * the log replays the newer entries. Before each entry missing.ts lists the ids and rows that apply
- * may need and memory can't tell. That list must cover every look-up of every rule, so a rule that
- * looks up something new needs a line there. dirty-rows.ts and dirty-account-rows.ts give
- * reads the rows that the books lack so far.
- *
- * trial-balance.ts adds up the seals that all units have made of one epoch (state/seals.ts). It
- * checks that debits equal credits in each unit, and that the clearing accounts of two units differ
- * by exactly the crossings that were open at that cut (settle-cut.ts).
+ * The write-back cache between the state machine and the unit's books. README.md describes the
+ * design.
  */
 
 import type { Horizon } from '../horizon.ts';
@@ -34,44 +16,47 @@ import {
 import type { LedgerState } from '../state/state.ts';
 import type { WriteBatch } from '../write-batch.ts';
 
-/** A fold ended here. */
+/** The end position and size of one write batch. */
 interface Mark {
   readonly throughIndex: number;
-  /** The rows and burnt ids after the fold begin with these serials. */
+  /** Serial number of the first transfer row after the batch. */
   readonly rows: number;
+  /** Serial number of the first failed id after the batch. */
   readonly burnt: number;
-  /** The next requested amount has this serial. */
+  /** Serial number of the first requested amount after the batch. */
   readonly requested: number;
-  /** The fold took so many bytes to the books; 0 once they have it. */
+  /** Size of the write batch in bytes, which counts as dirty until the batch is written back. */
   readonly bytes: number;
-  /** These are the fold's notes and erasures, for reads until the books have them. */
+  /** The batch's transfer notes and erasures, kept to serve reads until they are written back. */
   readonly notes: Uint32Array;
 }
 
 /**
- * Index, term, digest and time take so many bytes, so that even a fold of refusals weighs
- * something.
+ * Bytes counted for each write batch's index, term, digest and time, so that even a batch of only
+ * refusals has a size.
  */
 const POSITION_BYTES = 64;
 
 const NO_NOTES = new Uint32Array(0);
 
-/** The machine stands here in the log. */
+/** The last Raft entry that the state machine has applied. */
 export interface Position {
   readonly index: number;
   readonly term: number;
   readonly lastTimestamp: bigint;
 }
 
-/** Takes folds off the state, and lets rows leave memory once the books have them. */
+/**
+ * Collects the state's changes into write batches for the books, and lets rows be evicted from
+ * memory once they are written back.
+ */
 export class WriteBack {
   readonly #state: LedgerState;
-  /**
-   * `#taken` is the last fold taken; `#underWay` are those that the books don't have yet, oldest
-   * first.
-   */
+  /** The end of the last write batch that was taken. */
   #taken: Mark;
+  /** Write batches that were taken and are not yet written back, oldest first. */
   #underWay: Mark[] = [];
+  /** The end of the last write batch that the books have committed. */
   #folded: Mark;
   #slotsTaken: boolean;
   #horizonTaken: Horizon | null;
@@ -91,25 +76,33 @@ export class WriteBack {
     this.#horizonTaken = state.ids.horizon;
   }
 
-  /** The first row that the books don't have has this serial. */
+  /** Serial number of the first transfer row that is not yet written back to the books. */
   get firstDirty(): number {
     return this.#folded.rows;
   }
 
-  /** The books don't have so many bytes yet, taken or not. */
+  /**
+   * Returns the bytes that are not yet written back, whether or not they are in a write batch.
+   * `index` is the last applied Raft index.
+   */
   dirtyBytes(index: number): number {
     let bytes = index === this.#taken.throughIndex ? 0 : this.#newBytes();
     for (const mark of this.#underWay) bytes += mark.bytes;
     return bytes;
   }
 
-  /** Gives views of the notes and erasures that the books don't have yet, oldest first. */
+  /**
+   * Returns views of the transfer notes and erasures that are not yet written back, oldest first.
+   */
   dirtyNotes(): Uint32Array[] {
     const { words, length } = this.#state.notes;
     return [...this.#underWay.map(({ notes }) => notes), words.subarray(0, length)];
   }
 
-  /** Takes everything since the last fold; null: no entry was applied since. */
+  /**
+   * Returns a write batch with all changes since the previous one, or null if no entry was applied
+   * since.
+   */
   take({ index, term, lastTimestamp }: Position, roomForRows?: RoomFor): WriteBatch | null {
     const { accounts, ids, channels, history, pendings, requested, slots, unit } = this.#state;
     const { digest, ruleVersion, seals, events, notes, keyGeneration } = this.#state;
@@ -152,7 +145,10 @@ export class WriteBack {
     return batch;
   }
 
-  /** The books have all up to `throughIndex`, the end of a fold taken, and readers see it. */
+  /**
+   * Reports that the books have committed all write batches up to `throughIndex`, the end of a
+   * batch, and that readers see them.
+   */
   writtenBack(throughIndex: number): void {
     const count = this.#underWay.findIndex((mark) => mark.throughIndex === throughIndex) + 1;
     invariant(count > 0, 'the books hold a fold that was not taken');
@@ -162,7 +158,10 @@ export class WriteBack {
     this.#state.requested.dropThrough(this.#folded.requested);
   }
 
-  /** Call this after each entry too, or the end of a fold would drop all its rows in one pause. */
+  /**
+   * Evicts excess rows that are written back. Call it after each entry too, or a finished
+   * write-back would evict all its rows in one long pause.
+   */
   evict(): void {
     this.#state.ids.evict(this.#folded.rows, this.#folded.burnt);
   }

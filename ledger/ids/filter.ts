@@ -1,7 +1,7 @@
 /**
- * This is a split-block Bloom filter: an id sets one bit in each of the eight words of one block,
- * so that a question costs one cache line a layer. With BITS_PER_ID about one answer in a thousand
- * is a false "maybe".
+ * Words per block of the split-block Bloom filter. An id sets 1 bit in each word of one block, so a
+ * query costs 1 cache line per layer. With BITS_PER_ID, about 1 in 1,000 answers is a false
+ * positive.
  */
 const BLOCK_WORDS = 8;
 const BLOCK_BYTES = BLOCK_WORDS * Uint32Array.BYTES_PER_ELEMENT;
@@ -9,11 +9,11 @@ const BITS_PER_ID = 16;
 const IDS_PER_BLOCK = (BLOCK_BYTES * 8) / BITS_PER_ID;
 const FIRST_LAYER_BYTES = 64 * 1_024;
 /**
- * Each layer is so many times larger than the one before: then few layers are asked, and memory is
- * little at first.
+ * Size ratio between consecutive layers of the Bloom filter. It keeps the layers few, and the
+ * initial memory small.
  */
 const GROWTH = 4;
-/** These odd numbers, one for each word of a block, spread the same hash differently. */
+/** Odd multipliers, one per word of a block, which derive different bits from the same hash. */
 const SALTS = Uint32Array.of(
   0x47b6_137b,
   0x4497_4d91,
@@ -26,19 +26,22 @@ const SALTS = Uint32Array.of(
 );
 
 /**
- * The filter knows ids that have left memory: it tells for sure that one is not among them, or
- * "maybe". When the last layer is full it grows by one more, which copies nothing and so never
- * pauses. At `bytesMax` it grows no more: what comes then makes "maybe" more frequent, never wrong.
+ * A scalable Bloom filter of the transfer ids that were evicted from memory. When its last layer is
+ * full it adds a larger one, which copies nothing and so never pauses. At `bytesMax` it stops
+ * growing, and further ids only raise the false-positive rate.
  */
 export class IdFilter {
   readonly #seed: number;
   readonly #bytesMax: number;
-  /** The last layer takes new ids. */
+  /** The Bloom filter's layers, oldest first. New ids go into the last. */
   readonly #layers: Uint32Array[] = [];
-  /** The last layer takes so many more ids before the next is needed. */
+  /** Number of ids that the last layer can still take before a new layer is needed. */
   #free = 0;
   #bytes = 0;
-  /** There was no memory for a single block, so nothing is known of what was added. */
+  /**
+   * True if an id was added while there was no memory for even one block. Every query then returns
+   * "maybe".
+   */
   #blind = false;
 
   constructor(hashSeed: number, bytesMax: number) {
@@ -50,7 +53,9 @@ export class IdFilter {
     return this.#bytes;
   }
 
-  /** It has more ids than its memory was meant for. */
+  /**
+   * Whether the filter is full and can't grow, so that further ids raise its false-positive rate.
+   */
   get isOverfull(): boolean {
     return this.#free === 0 && this.#bytesMax - this.#bytes < BLOCK_BYTES;
   }
@@ -75,7 +80,7 @@ export class IdFilter {
     const layers = this.#layers;
     const hash = hashId(this.#seed, words, at);
     const key = hashId(~this.#seed, words, at);
-    // The largest layer is asked first because it has most ids.
+    // Newest layer first, because it is the largest and has the most ids.
     for (let i = layers.length - 1; i >= 0; i -= 1) {
       const layer = layers[i]!;
       if (holdsAll(layer, blockOf(layer, hash), key)) return true;
@@ -86,7 +91,8 @@ export class IdFilter {
   #grow(): void {
     const left = this.#bytesMax - this.#bytes;
     const wanted = this.#layers.length === 0 ? FIRST_LAYER_BYTES : this.#lastBytes * GROWTH;
-    // The last layer takes all that is left: a small one behind it would soon be overfull.
+    // The final layer takes all remaining memory, because a small layer after it would soon be
+    // overfull.
     const bytes = left < wanted * 2 ? left : wanted;
     const blocks = Math.floor(bytes / BLOCK_BYTES);
     if (blocks === 0) return;
@@ -109,15 +115,18 @@ function holdsAll(layer: Uint32Array, block: number, key: number): boolean {
 }
 
 /**
- * Returns where the id's block starts in the layer, whose number of blocks need not be a power of
- * two.
+ * Returns the word offset of the hash's block in a layer, whose number of blocks need not be a
+ * power of 2.
  */
 function blockOf(layer: Uint32Array, hash: number): number {
   const blocks = layer.length / BLOCK_WORDS;
   return Math.floor((hash * blocks) / 2 ** 32) * BLOCK_WORDS;
 }
 
-/** Each word goes through two multiply-mix rounds, as in the id index (index.ts). */
+/**
+ * Seeded hash of a 128-bit id. Each word goes through 2 multiply-mix rounds, so that ids can't be
+ * chosen to collide.
+ */
 function hashId(seed: number, words: Uint32Array, at: number): number {
   const low = mixWord(mixWord(seed, words[at]!), words[at + 1]!);
   const high = mixWord(mixWord(seed ^ 0x5bd1_e995, words[at + 2]!), words[at + 3]!);

@@ -1,20 +1,24 @@
 import { copy, greater } from '../u128.ts';
 
-/** Beyond this number, the gap that was not asked for longest is forgotten. */
+/**
+ * Maximum number of unused id ranges (gaps) that are remembered. The least recently used one is
+ * dropped first.
+ */
 export const GAPS_MAX = 256;
-/** A gap has the id before it, the id after it, and the number of its last use. */
+/** Size of a gap's record: the id before the gap, the id after it, and an LRU counter. */
 const GAP_WORDS = 9;
 const END = 4;
 const USED = 8;
 
 /**
- * Knows ranges in which no id has left memory. A client whose ids ascend has one ahead of it, which
- * shrinks as its ids leave. The gaps ascend, don't overlap, and include neither of their ends.
+ * An LRU set of id ranges (gaps) that contain no evicted transfer id, so that ids in them need no
+ * disk lookup. A client with ascending ids has a gap ahead of it, which shrinks as its ids are
+ * evicted. Gaps are sorted, disjoint, and exclude both ends.
  */
 export class IdGaps {
   readonly #words = new Uint32Array(GAPS_MAX * GAP_WORDS);
   #end = 0;
-  /** The gap that was found last is tried first. */
+  /** Offset of the gap that was found last, which is tried first. */
   #recent = 0;
   #uses = 0;
 
@@ -25,7 +29,10 @@ export class IdGaps {
     return true;
   }
 
-  /** No id between these two has left. This replaces the gaps that reach into the range. */
+  /**
+   * Records that no id strictly between `from` and `to` has been evicted. Replaces any gaps that
+   * overlap the range.
+   */
   open(from: Uint32Array, fromAt: number, to: Uint32Array, toAt: number): void {
     const words = this.#words;
     let gap = this.#endingAfter(from, fromAt);
@@ -42,7 +49,10 @@ export class IdGaps {
     words[gap + USED] = ++this.#uses;
   }
 
-  /** The id leaves memory. What lies below it in its gap is given up, unless it is wide. */
+  /**
+   * Shrinks the gap that contains a newly evicted id to the range above it. The range below is kept
+   * only if it is wide (`isFarAbove`).
+   */
   cut(id: Uint32Array, at: number): void {
     const gap = this.#find(id, at);
     if (gap < 0) return;
@@ -89,8 +99,9 @@ export class IdGaps {
 }
 
 /**
- * Ids in time order take 18 hours for such a step, so it comes from another source of ids, and the
- * range below it may still be in use.
+ * Whether `id` exceeds `other` by more than 1,024 in the highest word. Time-ordered ids take 18
+ * hours for such a step, so it indicates another source of ids, and the range in between may still
+ * be in use.
  */
 export function isFarAbove(
   id: Uint32Array,

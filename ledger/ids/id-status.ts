@@ -1,30 +1,4 @@
-/**
- * A unit must never book a transfer's id twice, however long ago it was used, and it has more ids
- * than fit into memory. This folder tells apply what is known of an id, mostly without the disk. An
- * id is new, or that of a booked row, or that of an open crossing, or burnt: its transfer failed
- * for a reason that may pass, and must not succeed on a retry.
- *
- * Recent rows and burnt ids lie in rings (row-ring.ts) under one hash index (index.ts). They leave
- * memory oldest first, and only once the books have them, so memory and books together always know
- * every id. resolved.ts tells which pending transfers the rows in memory have ended, which the
- * books may not know yet.
- *
- * An id that is not in memory may be in the books (left.ts). It is not if it is greater than all
- * ids that have left, which is the usual case for ids that ascend with time. If many ids come in
- * another order, a Bloom filter of all ids is filled from the books, a slice at a time (filter.ts).
- * Both tests may say "maybe" of a new id, but never "no" of one that has left. So they decide only
- * what is looked up, and replicas may differ in them.
- *
- * For each "maybe" the books are asked before the entry is applied (look-up.ts). No id may leave
- * memory between that question and the end of the entry. If apply needs an answer that was not
- * asked for, it throws rather than take the id for new.
- *
- * Behind a horizon (horizon.ts) the answer must not depend on how much a replica has deleted. So an
- * id that is retired, or whose row is archived, counts as such even if the row is found.
- *
- * The indexes grow a few slots with each change, so that no entry waits for a rehash, and are
- * seeded, so that a client can't choose ids that collide.
- */
+/** Duplicate detection for transfer ids. README.md describes the design. */
 import type { OpenPlace } from '../handle.ts';
 import type { Horizon } from '../horizon.ts';
 import { InvariantError, invariant } from '../invariant.ts';
@@ -50,41 +24,50 @@ import { ResolvedIds } from './resolved.ts';
 import { RowRing } from './row-ring.ts';
 import { findRow } from './row-search.ts';
 
-/** The row of an `archived` id is behind the horizon, and nothing is known of a `retired` one. */
+/**
+ * What a unit knows of a transfer id: unused (`none`), booked (`row`), `failed` for good, in an
+ * `open` cross-unit transfer, booked but `archived`, or `retired` (so far before the archive
+ * horizon that nothing is known of it).
+ */
 export const IdStatus = { none: 0, row: 1, failed: 2, open: 3, archived: 4, retired: 5 } as const;
 export type IdStatus = (typeof IdStatus)[keyof typeof IdStatus];
 
 const KIND_SHIFT = 30;
 const PLACE_MASK = (1 << KIND_SHIFT) - 1;
-/** Rows leave memory in groups of this size, whose slots are brought into the cache together. */
+/** Rows are evicted in groups of this size, whose hash table slots are prefetched together. */
 const TOUCHED_ROWS = 64;
 
 /**
- * Memory knows transfer ids and the rows behind them. Rows and burnt ids stay until the books have
- * them and there are too many; open crossings stay as long as they are open. An id that isn't here
- * is new if it is greater than every id that ever left; else the caller of `apply` has looked it up
- * in the books.
+ * The in-memory index of transfer ids, for idempotency. It holds recent rows and failed ids until
+ * they are written back and exceed the limit, and open cross-unit transfers while they are open. An
+ * id that may have been evicted must be looked up in the books before the entry is applied.
  */
 export class KnownIds {
   readonly rows = new RowRing(TRANSFER_ROW_WORDS);
   readonly burnt = new RowRing(FAILED_ID_ROW_WORDS);
   readonly lookUps = new LookUps();
   readonly resolved: ResolvedIds;
-  /** Open searches have not found these pending transfers (doubt.ts), which must wait for them. */
+  /**
+   * Ids that an open cross-unit search is looking for as pending transfers, and has not found in
+   * this unit. A new transfer with such an id must wait until the search ends.
+   */
   readonly searched: OpenById;
   readonly #index: IdIndex;
   readonly #open: OpenPool;
   readonly #residentMax: number;
-  /** These ids left memory for the books. */
+  /** Tracks which ids may have been evicted from memory, and so need a lookup in the books. */
   readonly left: LeftIds;
   horizon: Horizon | null = null;
 
-  /** `locate` sets this for a row or an open crossing: the record lies here. */
+  /**
+   * Output of `locate`: the buffer that holds the found row or open cross-unit transfer, at offset
+   * `foundAt`.
+   */
   foundWords: Uint32Array = new Uint32Array(0);
   foundAt = 0;
-  /** `locate` sets this to the hash of the id, for `addRow`. */
+  /** Output of `locate`: the hash of the id, to be passed to `addRow`. */
   hash = 0;
-  /** The compiler would drop reads that only fill the cache, if they had no use. */
+  /** Sink for the results of prefetching reads, which the compiler would otherwise drop. */
   touched = 0;
   readonly #leavingHashes = new Int32Array(TOUCHED_ROWS);
   readonly #leavingValues = new Int32Array(TOUCHED_ROWS);
@@ -108,9 +91,9 @@ export class KnownIds {
   }
 
   /**
-   * Memory and the order of ids may settle what is known of an id; then this is false. An open
-   * crossing does not settle it: the entry may first complete it, and so forget its id, and then
-   * use the id again.
+   * Whether the id must be looked up in the books before the entry is applied. True even for the id
+   * of an open cross-unit transfer, if it may have been evicted: the entry may complete that
+   * transfer, forget its id, and then use the id again.
    */
   needsLookUp(words: Uint32Array, at: number): boolean {
     const mayHaveLeft = this.left.mayContain(words, at);
@@ -120,7 +103,10 @@ export class KnownIds {
     return known === IdStatus.none || known === IdStatus.open;
   }
 
-  /** The row with this timestamp (two words), if there is one, has left memory. */
+  /**
+   * Whether the row with the timestamp at `words[at]`, if it exists, has been evicted and must be
+   * read from the books.
+   */
   needsRow(words: Uint32Array, at: number): boolean {
     const { rows } = this;
     if (!this.left.some || rows.count === 0) return this.left.some;
@@ -132,12 +118,15 @@ export class KnownIds {
     );
   }
 
-  /** Reads where an id with this hash would stand, so that it is in the cache when it is needed. */
+  /** Prefetches the hash table slot for this hash into the CPU cache. */
   touchSlot(hash: number): number {
     return this.#index.touch(hash);
   }
 
-  /** Tells what is known of the id of event number `event` of the entry; its hash is at hand. */
+  /**
+   * Returns the status of the id of the entry's event number `event`, given the id's hash. `rules`
+   * is the cluster version in force. Sets `foundWords` and `foundAt` if a record is found.
+   */
   locate(hash: number, words: Uint32Array, at: number, event: number, rules: number): IdStatus {
     this.hash = hash;
     if (this.horizon === null) return this.#locate(hash, words, at, event, rules);
@@ -150,7 +139,8 @@ export class KnownIds {
     const known = this.#locateResident(hash, words, at);
     if (known !== IdStatus.none) return known;
     const isSearched = this.searched.has(words, at);
-    // Under older rules a search hid a burnt id, but only from a replica whose memory it had left.
+    // Under older rules an open search hid a failed id, but only on a replica that had evicted the
+    // id.
     if (isSearched && rules < RuleVersion.arbiter) return IdStatus.open;
     const stored = this.left.mayContain(words, at)
       ? this.#locateInBooks(this.lookUps.id(event, LookUpRole.own), words, at)
@@ -158,7 +148,10 @@ export class KnownIds {
     return stored === IdStatus.none && isSearched ? IdStatus.open : stored;
   }
 
-  /** Tells what is known of the pending transfer that event number `event` names. */
+  /**
+   * Returns the status of the pending transfer's id that the entry's event number `event` refers
+   * to.
+   */
   locatePending(words: Uint32Array, at: number, event: number): IdStatus {
     const known = this.#locatePending(words, at, event);
     if (this.horizon === null || known === IdStatus.open) return known;
@@ -167,8 +160,9 @@ export class KnownIds {
   }
 
   /**
-   * Does `locatePending` for an event whose own id has been found in the row at `s` of `stored`. A
-   * pending transfer stays for as long as the row that resolved it is not behind the horizon.
+   * Returns the status of the pending transfer for a resent post or void, whose stored row is at
+   * `stored[s]`. Unlike in `locatePending`, it does not count as archived while the row that
+   * resolved it is newer than the archive horizon.
    */
   locateResolved(
     words: Uint32Array,
@@ -198,8 +192,8 @@ export class KnownIds {
   }
 
   /**
-   * Finds the row with this timestamp if there is one. `needsRow` told before whether the books
-   * were to be asked.
+   * Finds the row with the timestamp at `words[at]`, in memory or among the entry's prefetched
+   * rows. Returns whether it exists, and sets `foundWords` and `foundAt`.
    */
   locateRow(words: Uint32Array, at: number, event: number): boolean {
     if (this.needsRow(words, at)) {
@@ -223,7 +217,8 @@ export class KnownIds {
   }
 
   /**
-   * Tells what became of the pending transfer of a row. A row of the books brings its state along.
+   * Returns the current state of the pending transfer in `row`: from a resolving row in memory, or
+   * else as stored in the row.
    */
   stateOf(row: Uint32Array, at: number): PendingState {
     const resolved = this.resolved.stateOf(row, at + TransferRowWord.record);
@@ -232,14 +227,17 @@ export class KnownIds {
     return own === PendingState.none ? PendingState.pending : (own as PendingState);
   }
 
-  /** Adds a row whose id is new, with the id's hash. The caller writes all of its words at once. */
+  /**
+   * Appends a row for a new id with this hash, and returns its serial number. The caller must write
+   * all of its words immediately.
+   */
   addRow(hash: number): number {
     const serial = this.rows.append();
     this.#index.add(hash, indexValue(IdStatus.row, serial));
     return serial;
   }
 
-  /** Drops the newest rows, from this serial on, because their chain is undone. */
+  /** Rolls back the rows from `serial` on, for a linked chain that has failed. */
   undoRows(serial: number): void {
     for (let undone = this.rows.end - 1; undone >= serial; undone -= 1) {
       this.#forget(undone);
@@ -263,7 +261,10 @@ export class KnownIds {
     this.#index.add(hash, indexValue(IdStatus.open, place));
   }
 
-  /** Does `removeOpen` and `addRow` at once. */
+  /**
+   * Replaces the id's entry for an open cross-unit transfer by one for a new row, like `removeOpen`
+   * plus `addRow`. Returns the row's serial number.
+   */
   addRowOfOpen(hash: number, place: OpenPlace): number {
     const serial = this.rows.append();
     const slot = this.#index.slotWith(hash, indexValue(IdStatus.open, place));
@@ -272,16 +273,16 @@ export class KnownIds {
   }
 
   /**
-   * The crossing with this id has its outcome. Unless that adds the id again, the id may be used
-   * again.
+   * Removes the id of a finished cross-unit transfer. The id is free again unless the outcome adds
+   * it as a row or a failed id.
    */
   removeOpen(record: Uint32Array, at: number): void {
     this.#remove(record, at);
   }
 
   /**
-   * Drops the oldest rows and burnt ids that the books have, up to these serials, while there are
-   * too many.
+   * Evicts the oldest rows and failed ids while more than the limit are in memory. Only those
+   * before the given serial numbers are evicted, because the books have them.
    */
   evict(rowsStored: number, failedIdsStored: number): void {
     const { rows, burnt } = this;
@@ -305,7 +306,10 @@ export class KnownIds {
     this.#index.removeAt(this.#slotOf(this.#index.hashOf(words, at), words, at));
   }
 
-  /** Leaves foundWords and foundAt at what the slot leads to. */
+  /**
+   * Returns the id's hash table slot, or NONE. If it is found, `foundWords` and `foundAt` point at
+   * its record.
+   */
   #slotOf(hash: number, words: Uint32Array, at: number): number {
     const index = this.#index;
     let slot = index.first(hash);
@@ -318,8 +322,8 @@ export class KnownIds {
   }
 
   /**
-   * Finds where the id behind an index value lies: at the start of a transfer record or of a burnt
-   * row.
+   * Points `foundWords` and `foundAt` at the record for an index value: a transfer record or a
+   * failed id's row, which both start with the id.
    */
   #resolve(value: number): void {
     const place = value & PLACE_MASK;
@@ -335,7 +339,7 @@ export class KnownIds {
     this.foundAt = ring.offsetOf(serial);
   }
 
-  /** Counts the rows that are older than the oldest burnt id, up to `most`. */
+  /** Counts the rows that are older than the oldest failed id, up to `most`. */
   #rowsBeforeFailedId(most: number): number {
     let count = 0;
     while (count < most && this.#isBeforeFailedId(this.rows.begin + count)) count += 1;
@@ -352,7 +356,10 @@ export class KnownIds {
     return rowHi < failedHi || (rowHi === failedHi && row[rowAt]! < burnt[failedIdAt]!);
   }
 
-  /** The slots of rows lie anywhere in the index, so the processor waits for many side by side. */
+  /**
+   * Evicts the `count` oldest rows. Their hash table slots are scattered, so all are prefetched
+   * first to overlap the cache misses.
+   */
   #dropRows(count: number): void {
     const { rows, left } = this;
     const index = this.#index;
@@ -386,7 +393,10 @@ export class KnownIds {
     this.burnt.dropOldest();
   }
 
-  /** The row's id, and the id of what it resolved, lead to it no longer. */
+  /**
+   * Removes the index entries that point to a row: for its own id, and for the pending transfer
+   * that it resolved.
+   */
   #forget(serial: number): void {
     const row = this.rows.wordsOf(serial);
     const at = this.rows.offsetOf(serial);

@@ -1,37 +1,37 @@
 import { invariant } from '../invariant.ts';
 
-/** A slot has the id's hash, then its value. Without a value there is no entry. */
+/** Words per hash table slot: the id's hash, then its value. The value 0 marks an empty slot. */
 const SLOT_WORDS = 2;
 const CAPACITY_MIN = 64;
 /**
- * In the table that is left behind an entry has moved on, while what was probed past it has not.
+ * Tombstone in the old table during an incremental resize. It keeps probe sequences intact after an
+ * entry has been moved or removed.
  */
 const MOVED = -1;
 /**
- * Each change moves so many old slots over. That is twice what is needed to be done before the new
- * table, which is twice as large, fills up in turn.
+ * Old slots migrated per change during an incremental resize: twice what is needed to finish before
+ * the new table fills up.
  */
 const SLOTS_PER_STEP = 8;
 
-/** No slot has this number. */
+/** The slot number that means "not found". */
 export const NONE = -1;
-/** Slots of the table that is left behind are numbered from here downwards. */
+/** Slots of the old table during a resize are numbered from this value downwards. */
 const OLD_SLOTS = -2;
 
 /**
- * The index leads from the hashes of u128 ids to signed words other than 0 and -1. It has no ids:
- * its user walks the slots of a hash and compares. So it stays small in the cache, and an absent id
- * is told without touching a row. It uses open addressing with linear probing and backward-shift
- * deletion, and grows without a pause: every change carries a few slots over to the new table. A
- * slot's number is good until the next change.
+ * A hash table from the hashes of 128-bit ids to int32 values other than 0 and -1. It stores no
+ * ids, which keeps it small: the caller iterates over the slots of a hash and compares. It uses
+ * linear probing with backward-shift deletion, and resizes incrementally, so it never pauses. A
+ * slot number is valid until the next change.
  */
 export class IdIndex {
   readonly #seed: number;
   #slots = new Int32Array(CAPACITY_MIN * SLOT_WORDS);
   #mask = CAPACITY_MIN - 1;
   /**
-   * While the index grows it has the table that it leaves behind, and the first slot there that has
-   * not been looked at.
+   * The old table during an incremental resize, and otherwise null. `#oldNext` is its first slot
+   * that is not yet migrated.
    */
   #old: Int32Array | null = null;
   #oldMask = 0;
@@ -70,12 +70,12 @@ export class IdIndex {
     return this.#old![(OLD_SLOTS - slot) * SLOT_WORDS + 1]!;
   }
 
-  /** Reads where the hash belongs, so that it is in the cache when it is needed. */
+  /** Prefetches the hash's home slot into the CPU cache. */
   touch(hash: number): number {
     return this.#slots[(hash & this.#mask) * SLOT_WORDS]!;
   }
 
-  /** Gives an empty index the table that it would have after growing to this size. */
+  /** Sizes an empty index for `size` entries, so that it need not grow. */
   reserve(size: number): void {
     invariant(this.#size === 0 && this.#old === null, 'an index that is in use was sized anew');
     let capacity = CAPACITY_MIN;
@@ -84,9 +84,9 @@ export class IdIndex {
     this.#mask = capacity - 1;
   }
 
-  /** Adds an id that is absent. */
+  /** Adds an entry for an id that is not yet in the index. */
   add(hash: number, value: number): void {
-    // The table is at most half full, so that probes stay short and end at an empty slot.
+    // Keep the table at most half full, so that probes stay short and end at an empty slot.
     if ((this.#size + 1) * 2 > this.#mask) this.#grow();
     if (this.#old !== null) this.#step(this.#old);
     place(this.#slots, this.#mask, hash, value);
@@ -137,8 +137,7 @@ export class IdIndex {
   }
 
   #grow(): void {
-    // The index never grows with a table still left behind: SLOTS_PER_STEP sees to that, and
-    // removals only help.
+    // SLOTS_PER_STEP guarantees that a resize has finished before the next is needed.
     invariant(this.#old === null, 'an index grew before it had moved all of its ids');
     this.#old = this.#slots;
     this.#oldMask = this.#mask;
@@ -168,13 +167,16 @@ function place(slots: Int32Array, mask: number, hash: number, value: number): vo
   slots[probe * SLOT_WORDS + 1] = value;
 }
 
-/** Moves back what was probed past the hole, so that no search ends early. */
+/**
+ * Backward-shift deletion: moves later entries of the probe sequence into the hole, so that no
+ * search ends early.
+ */
 function closeHole(slots: Int32Array, mask: number, at: number): void {
   let hole = at;
   for (let probe = (hole + 1) & mask; slots[probe * SLOT_WORDS + 1] !== 0; ) {
     const from = probe * SLOT_WORDS;
     const wanted = slots[from]! & mask;
-    // An entry moves only if it still stands at or after its own place once it is in the hole.
+    // An entry may move only if the hole is not before its home slot.
     if (((probe - wanted) & mask) >= ((probe - hole) & mask)) {
       slots[hole * SLOT_WORDS] = slots[from]!;
       slots[hole * SLOT_WORDS + 1] = slots[from + 1]!;
@@ -187,9 +189,9 @@ function closeHole(slots: Int32Array, mask: number, at: number): void {
 }
 
 /**
- * Each word goes through two multiply-mix rounds. With one, a flipped top bit would pass through
- * unchanged for every seed, and ids could be chosen so that they all collide. The halves are mixed
- * side by side, which a processor does in the time of one.
+ * Seeded hash of a 128-bit id. Each word goes through 2 multiply-mix rounds: with 1, a flipped top
+ * bit would pass through for every seed, and ids could be chosen to collide. The halves are mixed
+ * independently, so the CPU overlaps them.
  */
 export function hashId(seed: number, words: Uint32Array, at: number): number {
   const low = mixWord(mixWord(seed, words[at]!), words[at + 1]!);

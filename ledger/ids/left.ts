@@ -3,41 +3,55 @@ import { IdFilter } from './filter.ts';
 import { IdGaps, isFarAbove } from './gaps.ts';
 
 export interface IdFilterOptions {
-  /** The filter takes no more memory than this; beyond it more ids are looked up in the books. */
+  /**
+   * Memory limit of the Bloom filter of evicted ids. Beyond it, more ids are looked up in the
+   * books.
+   */
   readonly bytesMax: number;
   /**
-   * The ids that are asked for are counted in windows of this size. The filter is made as soon as
-   * more than one in WORTH of a window is in doubt.
+   * Size of the windows in which checked ids are counted. A Bloom filter is built as soon as more
+   * than 1 in 16 of a window's ids need a lookup in the books.
    */
   readonly windowIds: number;
 }
 
-/** What a filter saves must be worth reading its ids from the books once. */
+/**
+ * A Bloom filter is worth filling from the books if more than 1 in WORTH checked ids need a lookup.
+ */
 const WORTH = 16;
-/** The range of a filter is chosen by so many recent ids, less a few outliers at each end. */
+/**
+ * Number of recent ids from which the Bloom filter's id range is chosen, ignoring OUTLIERS at each
+ * end.
+ */
 const SAMPLES = 128;
 const OUTLIERS = 3;
-/** The range reaches this many times as far up as the samples spread, for ids may ascend. */
+/**
+ * The Bloom filter's id range extends above the samples by this multiple of their spread, because
+ * ids may ascend.
+ */
 const HEADROOM = 64n;
-/** While a filter is being filled, so many reads of the books are for it, and one for a gap. */
+/**
+ * While the Bloom filter is being filled, the number of reads that fill it for each read that
+ * probes for an unused id range.
+ */
 const FILLS_A_PROBE = 7;
 const ID_MAX = 2n ** 128n - 1n;
 
-/** The filter has the ids above `from`, through `to`. */
+/** A Bloom filter of the evicted ids in the range (`from`, `to`]. */
 interface RangeFilter {
   readonly filter: IdFilter;
   readonly from: Uint32Array;
   readonly to: Uint32Array;
-  /** Filling goes on after this id. Null means that the filter is complete. */
+  /** The id after which filling from the books continues, or null if the filter is complete. */
   filledTo: Uint32Array | null;
 }
 
 /**
- * Tells whether a transfer id may have left memory for the books. It has not if it is above the
- * greatest that left, or in a known gap between those, which settles ids that ascend. A gap is
- * learnt from the books when ids keep being in doubt. If many are, a filter of the range in which
- * they lie is filled from the books, some ids at a time, and then tells too. This decides look-ups,
- * never results: replicas may differ.
+ * Answers whether a transfer id may have been evicted from memory, and so needs a lookup in the
+ * books. It has not if it is above the greatest evicted id, or in a known gap between evicted ids,
+ * which covers ascending ids. Frequent lookups trigger a probe of the books for a gap, and a Bloom
+ * filter that is filled incrementally. It affects only lookups, never results, so replicas may
+ * differ.
  */
 export class LeftIds {
   readonly #hashSeed: number;
@@ -46,12 +60,18 @@ export class LeftIds {
   readonly #gaps = new IdGaps();
   #some = false;
   #range: RangeFilter | null = null;
-  /** `fill` puts this one in its place. No answer may change while an entry is being applied. */
+  /**
+   * The Bloom filter that replaces `#range` at the next `fill`. The switch is deferred, because no
+   * answer may change while an entry is being applied.
+   */
   #planned: RangeFilter | null = null;
-  /** This ring has the last ids that neither `#max` nor a gap settled. */
+  /** Ring buffer of the most recent ids that neither `#max` nor a gap ruled out. */
   readonly #samples = new Uint32Array(SAMPLES * 4);
   #sampled = 0;
-  /** Once there are enough, the books are to tell how far the gap after the newest sample reaches. */
+  /**
+   * Ids that needed a lookup since the last probe. With enough of them, the books are probed for
+   * the gap after the newest sample.
+   */
   #doubtedSinceProbe = 0;
   #fills = 0;
   #asked = 0;
@@ -70,13 +90,13 @@ export class LeftIds {
     return this.#range?.filter.bytes ?? 0;
   }
 
-  /** The books have rows, and ids up to this one, that memory does not. */
+  /** Records at start-up that the books have rows that are not in memory, with ids up to `max`. */
   load(max: Uint32Array): void {
     copy(max, 0, this.#max, 0);
     this.#some = true;
   }
 
-  /** Rows have left memory, whether or not they had ids of their own. */
+  /** Records that rows have been evicted, even if they had no ids of their own. */
   addRows(): void {
     this.#some = true;
   }
@@ -98,7 +118,10 @@ export class LeftIds {
     return range.filter.mayContain(id, at);
   }
 
-  /** Counts the id that `mayContain` was last asked for, and whether only the books can tell. */
+  /**
+   * Counts the id that was last passed to `mayContain`, and whether it needs a lookup in the books.
+   * Plans a Bloom filter if many do.
+   */
   note(isInDoubt: boolean): void {
     const { windowIds } = this.#options;
     if (isInDoubt) {
@@ -111,12 +134,18 @@ export class LeftIds {
     this.#doubted = 0;
   }
 
-  /** The next ids of the books are wanted. */
+  /**
+   * Whether the caller should read the ids after `filledTo` from the books, and pass them to
+   * `fill`.
+   */
   get isFilling(): boolean {
     return this.#isProbeNext || this.#filterFilledTo !== null;
   }
 
-  /** The next ids are those after this one. */
+  /**
+   * The id after which the next ids must be read from the books for `fill`, or null if none are
+   * needed.
+   */
   get filledTo(): Uint32Array | null {
     if (!this.#isProbeNext) return this.#filterFilledTo;
     const at = ((this.#sampled - 1) % SAMPLES) * 4;
@@ -124,12 +153,12 @@ export class LeftIds {
   }
 
   /**
-   * Takes the next ids of the books, ascending, four words each. If there are none, those were all.
-   * No other call may come between `filledTo` and this one.
+   * Takes the books' next ids after `filledTo`, ascending, 4 words each. An empty array means that
+   * there are no more. No other call may come between reading `filledTo` and this one.
    */
   fill(ids: Uint32Array): void {
     if (this.#isProbeNext) {
-      // All ids that have left are in the books.
+      // All evicted ids are in the books, so there is none before the first id returned.
       if (ids.length > 0) this.#gaps.open(this.filledTo!, 0, ids, 0);
       this.#doubtedSinceProbe = 0;
       this.#fills = 0;
@@ -140,7 +169,8 @@ export class LeftIds {
     this.#planned = null;
     let at = 0;
     for (; at < ids.length && isIn(range, ids, at); at += 4) range.filter.add(ids, at);
-    // What is folded meanwhile behind this place is still in memory, and comes when it leaves.
+    // Ids below this position that are written back meanwhile are still in memory, and are added on
+    // eviction.
     range.filledTo = at === 0 || at < ids.length ? null : ids.slice(-4);
     this.#fills += 1;
   }
@@ -155,7 +185,10 @@ export class LeftIds {
     return this.#filterFilledTo === null || this.#fills >= FILLS_A_PROBE;
   }
 
-  /** Begins a filter for the ids that are asked for now, unless the present one serves as well. */
+  /**
+   * Plans a Bloom filter for the range of the recently sampled ids, unless the current filter
+   * serves as well.
+   */
   #chooseRange(): void {
     const count = Math.max(1, Math.min(SAMPLES, this.#sampled));
     const ids = Array.from({ length: count }, (_, i) => numberOf(this.#samples, i * 4));

@@ -2,26 +2,33 @@ import { InvariantError, invariant } from '../invariant.ts';
 import { WordBuffer } from '../words.ts';
 
 /**
- * The books answer for an id with its transfer row (TRANSFER_ROW_WORDS, with its PendingState),
- * with the word that it is burnt or that its row is deleted, or with null.
+ * Result of looking up a transfer id in the books: its row (with its `PendingState`), 'burnt' for
+ * an id that failed for good, 'archived' if its row was deleted by archiving, or null if it is
+ * unknown.
  */
 export type LookUpResult = Uint32Array | 'burnt' | 'archived' | null;
 
-/** The next entry may need what memory can't tell. Nearly always this is nothing. */
+/**
+ * The keys that must be read from the books before the next entry can be applied. Nearly always
+ * empty.
+ */
 export interface Missing {
-  /** Books.lookUp takes these transfer ids, four words each. */
+  /** Transfer ids for `Books.lookUp`, 4 words each. */
   readonly ids: Uint32Array;
-  /** Books.rowsAt takes these row timestamps, two words each. */
+  /** Row timestamps for `Books.rowsAt`, 2 words each. */
   readonly timestamps: Uint32Array;
 }
 
-/** An event may ask for its own id, and for that of the pending transfer which it resolves. */
+/**
+ * Which id of an event is looked up in the books: its own, or that of the pending transfer that it
+ * posts or voids.
+ */
 export const LookUpRole = { own: 0, pending: 1 } as const;
 const ROLES = 2;
 
 /**
- * These are keys that the books were asked for, by event, and then what the books know of them.
- * Events ask in order, those of a chain perhaps twice.
+ * The keys that one entry's events need from the books, and then the results. Results are read in
+ * event order, though a linked chain may read its results twice.
  */
 class Answers<T> {
   readonly #keyWords: number;
@@ -43,7 +50,7 @@ class Answers<T> {
     }
   }
 
-  /** Ends the list that `ask` built, and returns its keys. */
+  /** Ends the list that `ask` built, and returns its packed keys. */
   close(): Uint32Array {
     this.#found = [];
     this.#cursor = 0;
@@ -58,7 +65,10 @@ class Answers<T> {
     this.#cursor = 0;
   }
 
-  /** Must not be asked for a key that an earlier event of the same entry has settled. */
+  /**
+   * Returns the result for the key that was requested under `ordinal`. Throws if none was. Must not
+   * be called for a key that an earlier event of the same entry has settled.
+   */
   of(ordinal: number): T {
     const asked = this.#asked;
     while (this.#cursor > 0 && asked[this.#cursor - 1]! >= ordinal) this.#cursor -= 1;
@@ -70,6 +80,10 @@ class Answers<T> {
   }
 }
 
+/**
+ * Collects the ids and rows that an entry needs from the books, and holds the results while the
+ * entry is applied.
+ */
 export class LookUps {
   readonly #ids = new Answers<LookUpResult>(4);
   readonly #rows = new Answers<Uint32Array | null>(2);

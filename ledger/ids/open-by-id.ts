@@ -5,7 +5,10 @@ import { equal } from '../u128.ts';
 import { IdIndex, NONE } from './index.ts';
 import type { OpenPool } from './open-pool.ts';
 
-/** These are some of the open crossings, by the id that each claims (claimedWordOf). */
+/**
+ * A hash set of open cross-unit transfers (crossings), keyed by the id that each claims: the
+ * pending transfer that it resolves, or the account that it creates.
+ */
 export class OpenById {
   readonly #index: IdIndex;
   readonly #open: OpenPool;

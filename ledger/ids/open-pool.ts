@@ -5,10 +5,13 @@ import { copyRecord, copyWords } from '../words.ts';
 const PAGE_SHIFT = 8;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ROWS - 1;
-/** A row's notes are followed by its two accounts. */
+/** Words per slot of the pool: the row, its ordering hints, and the handles of its 2 accounts. */
 const PLACE_WORDS = OPEN_HINTED_WORDS + 2;
 
-/** The pool has the rows of open crossings, with their notes. A row keeps its place until it is released. */
+/**
+ * A slab allocator for the rows of open cross-unit transfers (crossings), with their in-memory
+ * ordering hints. A row keeps its slot until it is released.
+ */
 export class OpenPool {
   readonly #pages: Uint32Array[] = [];
   #free: OpenPlace[] = [];
@@ -46,7 +49,7 @@ export class OpenPool {
     return (place & PAGE_MASK) * PLACE_WORDS;
   }
 
-  /** Copies the row without its notes. */
+  /** Copies the row to `to[at]`, without its in-memory ordering hints. */
   copyRow(place: OpenPlace, to: Uint32Array, at: number): void {
     const page = this.pageOf(place);
     const row = this.offsetOf(place);
@@ -54,14 +57,16 @@ export class OpenPool {
     copyWords(page, row + RECORD_WORDS, to, at + RECORD_WORDS, OPEN_ROW_WORDS - RECORD_WORDS);
   }
 
-  /** Only reads, so that the row is in the cache when it is needed. */
+  /** Prefetches the row into the CPU cache. */
   touch(place: OpenPlace): number {
     const page = this.pageOf(place);
     const row = this.offsetOf(place);
     return page[row]! ^ page[row + 16]! ^ page[row + 32]! ^ page[row + PLACE_WORDS - 1]!;
   }
 
-  /** Returns the account on which that side is earmarked, or NO_ACCOUNT (transfers/earmark.ts). */
+  /**
+   * Returns the account on which the debit or credit side is earmarked (reserved), or NO_ACCOUNT.
+   */
   accountOf(place: OpenPlace, isDebit: boolean): AccountHandle {
     const at = this.offsetOf(place) + OPEN_HINTED_WORDS + (isDebit ? 0 : 1);
     return (this.pageOf(place)[at]! | 0) as AccountHandle;

@@ -6,14 +6,14 @@ import { IdIndex, NONE } from './index.ts';
 import type { RowRing } from './row-ring.ts';
 
 /**
- * Serials are counted past 2^32 but an index takes words. Fewer rows than this are ever in memory.
+ * Modulus for storing row serial numbers, which can exceed 2^32, in the 32-bit index. Fewer rows
+ * than this are ever in memory.
  */
 const PLACE_END = 0x4000_0000;
 
 /**
- * This leads from a pending transfer's id to the row that resolved it, as long as that row is in
- * memory. What left memory is in the books, and there the pending transfer's own row says what
- * became of it.
+ * Index from a pending transfer's id to the in-memory row that posted, voided or expired it. Once
+ * that row is evicted, the pending transfer's own row in the books has the outcome.
  */
 export class ResolvedIds {
   readonly #rows: RowRing;
@@ -28,7 +28,10 @@ export class ResolvedIds {
     return this.#index.bytes;
   }
 
-  /** Returns PendingState.none if nothing in memory has resolved the transfer. */
+  /**
+   * Returns how a row in memory has resolved the pending transfer with this id, or
+   * `PendingState.none` if none has.
+   */
   stateOf(id: Uint32Array, at: number): PendingState {
     const slot = this.#slotOf(id, at);
     if (slot === NONE) return PendingState.none;
@@ -37,8 +40,8 @@ export class ResolvedIds {
   }
 
   /**
-   * Adds a row that resolves a pending transfer. Within a chain that is undone two rows may resolve
-   * the same one.
+   * Adds a row that resolves a pending transfer. Within a linked chain that is rolled back, 2 rows
+   * may resolve the same one.
    */
   add(serial: number): void {
     const row = this.#rows.wordsOf(serial);
@@ -47,7 +50,10 @@ export class ResolvedIds {
     this.#index.add(hash, placeOf(serial));
   }
 
-  /** Forgets a row that leaves memory. One that resolved nothing was never added. */
+  /**
+   * Removes a row that is evicted or rolled back. Does nothing if the row resolved no pending
+   * transfer.
+   */
   forget(serial: number): void {
     const row = this.#rows.wordsOf(serial);
     const at = this.#rows.offsetOf(serial);
@@ -88,10 +94,7 @@ function placeOf(serial: number): number {
   return 1 + (serial % PLACE_END);
 }
 
-/**
- * Tells how the row resolves the pending transfer that it names, and PendingState.none if it
- * doesn't.
- */
+/** Returns how the row resolves a pending transfer, or `PendingState.none` if it resolves none. */
 function resolution(row: Uint32Array, at: number): PendingState {
   if (isExpiry(row, at)) return PendingState.expired;
   if (!resolvesPending(row, at)) return PendingState.none;
@@ -101,7 +104,10 @@ function resolution(row: Uint32Array, at: number): PendingState {
     : PendingState.voided;
 }
 
-/** An expiry's record is the pending transfer's own. */
+/**
+ * Returns the word offset of the resolved transfer's id in a row. An expiry's row has the pending
+ * transfer's own record.
+ */
 function resolvedIdWord(row: Uint32Array, at: number): number {
   return isExpiry(row, at) ? TransferWord.id : TransferWord.pendingId;
 }

@@ -3,26 +3,29 @@ import { invariant } from '../invariant.ts';
 const CHUNK_SHIFT = 12;
 const CHUNK_ROWS = 1 << CHUNK_SHIFT;
 const CHUNK_MASK = CHUNK_ROWS - 1;
-/** The rows of a full fold take 13 chunks, and may all be dropped at once. */
+/**
+ * Maximum number of dropped chunks kept for reuse. The rows of a full write batch take 13 chunks,
+ * and may all be dropped at once.
+ */
 const SPARES_MAX = 16;
 
-/** Gives an array of so many words, whose content may be anything. */
+/** Allocates an array of `words` words, whose content may be uninitialized. */
 export type RoomFor = (words: number) => Uint32Array;
 
 /**
- * Rows of one width stand in the order in which they came, and the oldest are dropped first. They
- * lie in chunks, so that growth copies nothing.
+ * A FIFO queue of fixed-width packed rows, addressed by serial number. Rows are stored in chunks,
+ * so that growth copies nothing.
  */
 export class RowRing {
   readonly #rowWords: number;
   #chunks: Uint32Array[] = [];
-  /** The first chunk begins with the row of this serial. */
+  /** Serial number of the first row of the first chunk. */
   #base = 0;
   #begin = 0;
   #end = 0;
   /**
-   * Chunks that were dropped of late are used again, so that a ring in balance allocates none:
-   * fresh memory costs more than the rows.
+   * Recently dropped chunks, kept for reuse so that the steady state allocates nothing: fresh
+   * memory costs more than writing the rows.
    */
   readonly #spares: Uint32Array[] = [];
 
@@ -30,12 +33,12 @@ export class RowRing {
     this.#rowWords = rowWords;
   }
 
-  /** The oldest row has this serial. Rows are numbered from 0 and keep their number. */
+  /** Serial number of the oldest row. Rows are numbered from 0, and keep their number. */
   get begin(): number {
     return this.#begin;
   }
 
-  /** The next row gets this serial. */
+  /** Serial number that the next row will get. */
   get end(): number {
     return this.#end;
   }
@@ -68,7 +71,7 @@ export class RowRing {
     return ((serial - this.#base) & CHUNK_MASK) * this.#rowWords;
   }
 
-  /** Copies the rows from this serial on up to the newest. */
+  /** Returns a copy of the rows from `serial` to the newest. */
   copyFrom(serial: number, roomFor: RoomFor = (words) => new Uint32Array(words)): Uint32Array {
     invariant(
       serial >= this.#begin && serial <= this.#end,
@@ -87,7 +90,7 @@ export class RowRing {
     return rows;
   }
 
-  /** Drops the newest rows, from this serial on. */
+  /** Drops the newest rows, from `serial` on. */
   truncate(serial: number): void {
     invariant(serial >= this.#begin && serial <= this.#end, 'rows to take back are gone');
     this.#end = serial;

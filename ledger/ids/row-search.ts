@@ -1,8 +1,8 @@
 import type { RowRing } from './row-ring.ts';
 
 /**
- * Returns the serial of the first row, from `first` on, whose u64 at `word` is not below, or
- * `rows.end`. Rows ascend by that word.
+ * Binary search: returns the serial of the first row from `first` on whose u64 at offset `word` is
+ * at least (`lo`, `hi`), or `rows.end`. Rows must ascend by that u64.
  */
 export function firstRowFrom(
   rows: RowRing,
@@ -23,7 +23,10 @@ export function firstRowFrom(
   return from;
 }
 
-/** Returns the serial of the row, from `first` on, whose u64 at `word` is this one, or -1. */
+/**
+ * Returns the serial of the row from `first` on whose u64 at offset `word` equals (`lo`, `hi`), or
+ * -1. Rows must ascend by that u64.
+ */
 export function findRow(
   rows: RowRing,
   first: number,
@@ -39,8 +42,8 @@ export function findRow(
 }
 
 /**
- * Returns the serial of the row, from `first` on and before `end`, whose u64 at `word` is this one,
- * or -1. Near `end` it is found fastest, as the rows of a busy account are.
+ * Returns the serial of the row in [`first`, `end`) whose u64 at offset `word` equals (`lo`, `hi`),
+ * or -1. Gallops back from `end`, because a busy account's previous row is near.
  */
 export function findRowBefore(
   rows: RowRing,

@@ -11,7 +11,10 @@ import {
 } from './fields.ts';
 import type { ModelState } from './state.ts';
 
-/** Applies the rules of create_accounts in the order of their statuses, and returns the status. */
+/**
+ * Creates an account in the reference model, checking the rules in the order of their statuses.
+ * Returns the status.
+ */
 export function createAccount(
   state: ModelState,
   event: AccountFields,
@@ -48,7 +51,10 @@ function statusBeforeExists(event: AccountFields, request: Request): number | nu
   return null;
 }
 
-/** What was asked for at first counts, so that a resend after a close is `exists`. */
+/**
+ * Compares a request with the existing account, which must have its flags at creation, so that a
+ * resend after closing returns `exists`.
+ */
 function compare(event: AccountFields, known: AccountFields): number {
   if (event.flags !== known.flags) return S.exists_with_different_flags;
   if (event.userData128 !== known.userData128) return S.exists_with_different_user_data_128;

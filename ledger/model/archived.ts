@@ -2,7 +2,10 @@ import { TransferStatus as S } from '../status.ts';
 import type { TransferFields } from './fields.ts';
 import type { ModelLedger } from './ledger.ts';
 
-/** Only a ledger with a horizon gives these statuses. They book nothing, and burn no id. */
+/**
+ * The statuses that only a ledger with an archive horizon returns. They book nothing, and don't
+ * mark the id as failed.
+ */
 export const ARCHIVED: readonly number[] = [
   S.id_too_old,
   S.exists_archived,
@@ -14,8 +17,9 @@ const EXISTS: readonly number[] = Object.entries(S).flatMap(([name, status]) =>
 );
 
 /**
- * The model has no horizon. This tells whether a ledger in its state, with some horizon, may answer a
- * transfer or chain with `told`, which has one of ARCHIVED. Nothing changes.
+ * Whether a ledger in the model's state, with some archive horizon, could return the statuses
+ * `reported` for a transfer or chain. `reported` must contain one of ARCHIVED. The model itself has
+ * no horizon, and is left unchanged.
  */
 export function mayBeArchived(
   ledger: ModelLedger,

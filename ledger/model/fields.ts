@@ -1,4 +1,5 @@
-// The model's records and constants. It shares only the status numbers with the machine.
+// Records and constants of the reference model. It shares only the status numbers with the real
+// state machine.
 
 export interface TransferFields {
   readonly id: bigint;
@@ -102,10 +103,10 @@ export const AccountBit = {
 } as const;
 export const BLOCKED =
   AccountBit.debitsBlocked | AccountBit.creditsBlocked | AccountBit.amountBlocked;
-/** An account may be created with these. */
+/** Mask of the flags that may be set when an account is created. */
 export const ACCOUNT_FLAGS = (1 << 7) - 1;
 
-/** The event has any of these flags. */
+/** Whether the event or account has at least one of the flags in `any`. */
 export function has({ flags }: { readonly flags: number }, any: number): boolean {
   return (flags & any) !== 0;
 }
@@ -114,12 +115,12 @@ export const TIMESTAMP_MAX = 2n ** 63n - 1n;
 export const U128_MAX = 2n ** 128n - 1n;
 export const SECOND_NS = 1_000_000_000n;
 
-/** No client's account may have an id from here on. */
+/** Start of the account ids that are reserved for clearing accounts. Clients may not use them. */
 export const RESERVED_IDS_FROM = 2n ** 128n - 2n ** 64n;
 
 const SPREAD_PARTY = 2n ** 64n - 2n;
 
-/** Returns the n-th id, from 0, that a spread account may have. */
+/** Returns the n-th id, counted from 0, in the range for spread (sharded) accounts. */
 export function spreadId(n: number): bigint {
   return (SPREAD_PARTY << 64n) + BigInt(n);
 }
@@ -128,10 +129,10 @@ export function isSpread(id: bigint): boolean {
   return id >> 64n === SPREAD_PARTY;
 }
 
-/** The rules for imports depend on the request that an event came in. */
+/** The properties of a request on which the import rules for its events depend. */
 export interface Request {
-  /** The time of the request's first event. */
+  /** Timestamp of the request's first event, in ns. */
   readonly timestamp: bigint;
-  /** The request's first event is imported. */
+  /** Whether the request's first event has the flag `imported`. */
   readonly imported: boolean;
 }

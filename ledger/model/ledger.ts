@@ -14,12 +14,15 @@ import { bookEnd, expirePending } from './two-phase.ts';
 
 export interface AccountResult {
   readonly status: number;
-  /** The stored time for `created` and `exists`, else the time of the event. */
+  /** The stored timestamp for `created` and `exists`, and otherwise the time of the event. */
   readonly timestamp: bigint;
 }
 
 export interface TransferResult extends AccountResult {
-  /** Set for `created` and `exists`: the transfer as stored, and its accounts right after it. */
+  /**
+   * For `created` and `exists`, the stored transfer and its 2 accounts just after this event.
+   * Otherwise null.
+   */
   readonly booked: {
     readonly record: TransferFields;
     readonly debit: AccountFields;
@@ -27,7 +30,7 @@ export interface TransferResult extends AccountResult {
   } | null;
 }
 
-/** These statuses burn the id. */
+/** Transient failures. They mark the transfer's id as failed, so that a retry can never succeed. */
 export const TRANSIENT: readonly number[] = [
   S.debit_account_not_found,
   S.credit_account_not_found,
@@ -41,17 +44,20 @@ export const TRANSIENT: readonly number[] = [
 ];
 
 /**
- * The reference: one sequential ledger of maps and bigints. It has no units, so whatever a cluster
- * answers must be what this ledger answers for some order of the transactions.
+ * The reference model for tests: one sequential, unsharded ledger of maps and bigints. A cluster's
+ * results must equal this ledger's for some serial order of the transactions.
  */
 export class ModelLedger {
   readonly #state = new ModelState();
-  /** In the order of their creation. */
+  /** All accounts by id, in order of creation. */
   readonly accounts: ReadonlyMap<bigint, AccountFields> = this.#state.accounts;
   readonly transfers: ReadonlyMap<bigint, TransferFields> = this.#state.transfers;
   /** Every transfer that was ever pending, by its id. */
   readonly pendings: ReadonlyMap<bigint, Pending> = this.#state.pendings;
-  /** Ids that failed for good, with the time of the failure. */
+  /**
+   * Ids of transfers that failed for a transient reason and can never succeed, each with the time
+   * of the failure.
+   */
   readonly burnt: ReadonlyMap<bigint, bigint> = this.#state.burnt;
   readonly bookings: readonly Booking[] = this.#state.bookings;
 
@@ -106,8 +112,8 @@ export class ModelLedger {
   }
 
   /**
-   * Books the expiry of a pending transfer, and returns false if it is not pending or has no
-   * timeout. The caller decides whether it is due.
+   * Books the expiry of a pending transfer. Returns false if it is not pending or has no timeout.
+   * The caller decides whether it is due.
    */
   expire(pendingId: bigint, at: bigint): boolean {
     const pending = this.pendings.get(pendingId);
@@ -117,8 +123,9 @@ export class ModelLedger {
   }
 
   /**
-   * Books a stored transfer as it is, without asking limits or closed accounts: one that other rules
-   * have admitted. Returns false if its id is taken, or its accounts or open hold are missing.
+   * Books a stored transfer as it is, without checking limits or closed accounts, because other
+   * rules have admitted it. Returns false if its id is taken, or if its accounts or its pending
+   * transfer are missing.
    */
   assume(record: TransferFields): boolean {
     const { accounts, transfers, pendings } = this;
@@ -131,13 +138,16 @@ export class ModelLedger {
     return true;
   }
 
-  /** Frees all `bookings` but the last, and the journal, for histories of millions of transfers. */
+  /**
+   * Frees the undo log and all `bookings` except the last, to save memory in histories of millions
+   * of transfers.
+   */
   forgetPast(): void {
     this.forgetMarks();
     this.#state.bookings.splice(0, this.bookings.length - 1);
   }
 
-  /** Returns a point that `undo` can go back to. */
+  /** Returns a savepoint to which `undo` can roll back. */
   mark(): number {
     return this.#state.journal.length;
   }
@@ -147,14 +157,15 @@ export class ModelLedger {
     while (journal.length > mark) journal.pop()!();
   }
 
-  /** Frees the journal. Earlier marks are no longer valid. */
+  /** Frees the undo log, which invalidates all savepoints from `mark`. */
   forgetMarks(): void {
     this.#state.journal.length = 0;
   }
 
   /**
-   * A chain is a run of events with `linked`, ended by the first without it. It stops at its first
-   * failure and is undone; `afterUndo` then does what that failure leaves for good.
+   * Applies events as linked chains. A chain is a run of events with `linked`, ended by the first
+   * without it. At its first failure it is rolled back, and `afterUndo` then applies the failure's
+   * lasting effects.
    */
   #inChains<E extends { readonly flags: number }, R extends AccountResult>(
     events: readonly E[],

@@ -12,38 +12,51 @@ export type PendingName = 'pending' | 'posted' | 'voided' | 'expired';
 export interface Pending {
   readonly record: TransferFields;
   readonly state: PendingName;
-  /** Null if it never expires. */
+  /** When the pending transfer expires, in ns, or null if it never does. */
   readonly deadline: bigint | null;
 }
 
-/** A transfer or an expiry that was booked: one event of the change feed. */
+/**
+ * A transfer or an expiry that the reference model has booked. It corresponds to one event of the
+ * change feed.
+ */
 export interface Booking {
   readonly kind: 'transfer' | 'expiry';
   readonly timestamp: bigint;
   /** The transfer as stored; for an expiry, the pending transfer. */
   readonly record: TransferFields;
   readonly requested: bigint;
-  /** The two accounts as they were right after the booking. */
+  /** The debit account just after the booking. */
   readonly debit: AccountFields;
+  /** The credit account just after the booking. */
   readonly credit: AccountFields;
   /** The pending transfer that was created or resolved, and its new state. */
   readonly pending: { readonly id: bigint; readonly state: PendingName } | null;
 }
 
-/** All that the model knows. Values are replaced, never changed, and each change can be undone. */
+/**
+ * The whole state of the reference model. Values are immutable, and each change is recorded in an
+ * undo log (`journal`).
+ */
 export class ModelState {
-  /** In the order of their creation. */
+  /** All accounts by id, in order of creation. */
   readonly accounts = new Map<bigint, AccountFields>();
   /** The flags that each account was created with. */
   readonly firstFlags = new Map<bigint, number>();
   readonly transfers = new Map<bigint, TransferFields>();
   readonly pendings = new Map<bigint, Pending>();
-  /** The blocks that stand, by the id of their account. */
+  /** The account blocks (freezes) in force, by account id. */
   readonly blocks = new Map<bigint, readonly TransferFields[]>();
-  /** Ids that failed for good, with the time of the failure. */
+  /**
+   * Ids of transfers that failed for a transient reason and can never succeed, each with the time
+   * of the failure.
+   */
   readonly burnt = new Map<bigint, bigint>();
   readonly bookings: Booking[] = [];
-  /** What each timestamp was given to. Imports must not take one of the other kind. */
+  /**
+   * Whether each used timestamp belongs to an account or a booking. An import must not reuse a
+   * timestamp of the other kind.
+   */
   readonly times = new Map<bigint, 'account' | 'booking'>();
   lastAccountTime = 0n;
   readonly journal: (() => void)[] = [];
@@ -71,7 +84,10 @@ export class ModelState {
     this.set(this.accounts, id, { ...account, flags });
   }
 
-  /** An account is blocked on a side while any of its blocks names that side. */
+  /**
+   * Adds or lifts an account block (freeze), and recomputes the account's blocked flags from all
+   * its blocks.
+   */
   setBlock(block: TransferFields, stands: boolean): void {
     const others = (this.blocks.get(block.debit) ?? []).filter(({ id }) => id !== block.id);
     const blocks = stands ? [...others, block] : others;
@@ -84,7 +100,7 @@ export class ModelState {
     this.set(this.accounts, block.debit, { ...account, flags });
   }
 
-  /** Adds `pending` and `posted` to both accounts of the record, and notes the booking. */
+  /** Adds `pending` and `posted` to both accounts of the record, and records the booking. */
   book(booking: Omit<Booking, 'debit' | 'credit'>, pending: bigint, posted: bigint): void {
     const from = this.accounts.get(booking.record.debit)!;
     const to = this.accounts.get(booking.record.credit)!;
@@ -105,7 +121,10 @@ export class ModelState {
     this.journal.push(() => this.bookings.pop());
   }
 
-  /** An imported transfer must be newer than the last booking, and no account may have its time. */
+  /**
+   * Whether an imported transfer's timestamp must be refused: it is not newer than the last
+   * booking, or an account has it.
+   */
   regresses(timestamp: bigint): boolean {
     const last = this.bookings.at(-1)?.timestamp ?? 0n;
     return timestamp <= last || this.times.get(timestamp) === 'account';

@@ -19,8 +19,8 @@ import type { ModelState } from './state.ts';
 import { inherited, resolvePending } from './two-phase.ts';
 
 /**
- * Applies the rules of create_transfers in the order of their statuses, and returns the status. The
- * caller burns the id where that is due.
+ * Creates a transfer in the reference model, checking the rules in the order of their statuses.
+ * Returns the status. After a transient failure, the caller marks the id as failed.
  */
 export function createTransfer(
   state: ModelState,
@@ -50,7 +50,7 @@ function createNew(state: ModelState, event: TransferFields): number {
   return S.created;
 }
 
-/** Books a transfer that is no post or void. */
+/** Books a validated transfer other than a post or void. */
 export function bookNew(state: ModelState, record: TransferFields, requested: bigint): void {
   const { id, amount, timestamp, timeout } = record;
   if (has(record, Flag.closingDebit)) state.setClosed(record.debit, true);
@@ -85,8 +85,8 @@ function statusBeforeExists(event: TransferFields, request: Request): number | n
 }
 
 /**
- * Compares an event with the stored transfer of its id, but for the timestamps. A post or void takes
- * what it leaves out from `pending`.
+ * Compares an event with the stored transfer of the same id, ignoring timestamps, and returns an
+ * `exists` status. A post or void inherits its omitted fields from `pending`.
  */
 function compare(
   event: TransferFields,
@@ -166,7 +166,7 @@ function statusOfAccounts(
   }
   if (has(event, Flag.blockingAmount) && !has(debit, AccountBit.debitsLimited))
     return S.amount_block_needs_debit_limit;
-  // An account that may be opened again can be blocked.
+  // An account that was closed by a transfer may reopen, so it can still be blocked.
   const asTested = has(event, BLOCKS) ? { flags: state.firstFlags.get(debit.id)! } : debit;
   if (has(asTested, AccountBit.closed)) return S.debit_account_already_closed;
   if (has(credit, AccountBit.closed)) return S.credit_account_already_closed;
@@ -180,7 +180,10 @@ function statusOfAccounts(
   return limitStatus(event, debit, credit);
 }
 
-/** A block stops what may move money on its side, and any block stops the account's closing. */
+/**
+ * Whether an account block (freeze) refuses the event: it may move money on the blocked side, or it
+ * closes an account that has any block.
+ */
 function isStopped(
   event: TransferFields,
   account: AccountFields,
@@ -193,7 +196,10 @@ function isStopped(
   return mayMove && has(account, blocked);
 }
 
-/** Tests each column, and pending and posted together. */
+/**
+ * Returns the status for an overflow of any balance, or of pending plus posted, or null if there is
+ * none.
+ */
 function overflowStatus(
   debit: AccountFields,
   credit: AccountFields,
@@ -209,7 +215,10 @@ function overflowStatus(
   return null;
 }
 
-/** An account that is past its limit refuses only debits that would take it further. */
+/**
+ * Returns the status if the transfer exceeds either account's balance limit, or null. An overdrawn
+ * account still accepts debits of 0.
+ */
 function limitStatus(
   event: TransferFields,
   debit: AccountFields,
@@ -228,7 +237,10 @@ function limitStatus(
   return null;
 }
 
-/** A balancing transfer moves at most what brings the account's two sides level. */
+/**
+ * Returns the amount to book. A balancing transfer is capped at what makes the account's debits and
+ * credits equal.
+ */
 function balancedAmount(
   event: TransferFields,
   debit: AccountFields,

@@ -2,7 +2,10 @@ import { TransferStatus as S } from '../status.ts';
 import { AccountBit, BLOCKS, Flag, has, type TransferFields, U128_MAX } from './fields.ts';
 import type { Booking, ModelState, Pending, PendingName } from './state.ts';
 
-/** Applies a post or a void with a new id at `at`. The event has the timestamp to be stored. */
+/**
+ * Applies a post or void whose id is new, at time `at`, and returns the status. `event` has the
+ * timestamp to be stored.
+ */
 export function resolvePending(state: ModelState, event: TransferFields, at: bigint): number {
   const early = statusOfFields(event);
   if (early !== null) return early;
@@ -16,7 +19,7 @@ export function resolvePending(state: ModelState, event: TransferFields, at: big
   return S.created;
 }
 
-/** Books a post or a void that has all its fields. */
+/** Books a validated post or void whose inherited fields are filled in. */
 export function bookEnd(
   state: ModelState,
   record: TransferFields,
@@ -35,7 +38,10 @@ export function expirePending(state: ModelState, pending: Pending, timestamp: bi
   release(state, pending, 'expired', booking);
 }
 
-/** Takes the whole pending amount off. A void or an expiry opens what the transfer had closed. */
+/**
+ * Ends a pending transfer and releases its whole amount. A void or an expiry reopens the accounts
+ * that the transfer had closed.
+ */
 function release(
   state: ModelState,
   pending: Pending,
@@ -52,7 +58,7 @@ function release(
   state.book({ ...booking, pending: { id: record.id, state: name } }, -record.amount, posted);
 }
 
-/** Returns a post or void with what it leaves out taken from its pending transfer. */
+/** Returns a post or void with its omitted fields filled in from its pending transfer. */
 export function inherited(event: TransferFields, pending: TransferFields): TransferFields {
   const all = has(event, Flag.post) ? U128_MAX : 0n;
   return {
@@ -109,7 +115,7 @@ function statusOfState(
   if (has(asked, Flag.imported) && state.regresses(asked.timestamp)) {
     return S.imported_event_timestamp_must_not_regress;
   }
-  // The expiry may be booked late, so the deadline itself counts too.
+  // The expiry may be booked late, so check the deadline too.
   if (deadline !== null && deadline <= at) return S.pending_transfer_expired;
   if (has(asked, Flag.void)) return null;
   const isClosed = (id: bigint) => has(state.accounts.get(id)!, AccountBit.closed);

@@ -39,7 +39,7 @@ export function unpackAccount(words: Uint32Array, at: number): AccountFields {
   };
 }
 
-/** Reads a number of `count` words. Fields that are zero all share one bigint. */
+/** Reads a little-endian unsigned integer of `count` words. Zero allocates no new bigint. */
 export function getWords(words: Uint32Array, at: number, count: number): bigint {
   let word = count - 1;
   while (word >= 0 && words[at + word] === 0) word -= 1;

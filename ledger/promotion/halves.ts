@@ -2,18 +2,21 @@ import type { Machine } from '../machine/machine.ts';
 import { type Channel, DecidedWord, finishedThrough } from '../state/channels.ts';
 import { InternalStatus } from '../status.ts';
 
-/** On this channel one unit shows a step of a crossing whose earlier step the other one lacks. */
+/**
+ * An inconsistency between 2 units: one shows a step of a cross-unit transfer whose preceding step
+ * is missing in the other.
+ */
 export interface BrokenChannel {
   readonly homeUnit: number;
   readonly farUnit: number;
-  /** This is the lowest such sequence. */
+  /** The lowest sequence number of an inconsistent cross-unit transfer between the 2 units. */
   readonly sequence: number;
   readonly fault: 'decided, not opened' | 'completed, not decided' | 'forgotten, not completed';
 }
 
 /**
- * Lists the channels with half-finished crossings, which no unit would ever finish. There are none
- * if the machines, which ascend from unit 1, are in a state that a running cluster can have.
+ * Lists the pairs of units with a half-finished cross-unit transfer that neither would ever finish.
+ * The list is empty for any state that a running cluster can have. `machines` ascend from unit 1.
  */
 export function brokenChannels(machines: readonly Machine[]): BrokenChannel[] {
   const broken: BrokenChannel[] = [];

@@ -1,19 +1,19 @@
 /**
- * This folder says when the states of all units fit together, for a server that has only a prefix
- * of each unit's log (server/core/promotion/). An entry that came out of another unit's state
- * "rests on" that state, and may be kept only if the other unit's kept entries lead to it. Three
- * kinds of sub-batches do:
- *
- * - A Decide rests on the open crossings that it asks about, and on the completion of those that it
- *   lets the far unit forget.
- * - A Complete rests on the far unit's decision.
- * - A part of a spread account rests on the account in its own unit.
+ * Decides which entries may be kept in a disaster promotion, where the surviving server has only a
+ * prefix of each unit's log (server/core/promotion/). An entry that was derived from another unit's
+ * state depends on that state, and may be kept only if the other unit's kept entries lead to it. 3
+ * kinds of sub-batch have such causal dependencies:
+ * - A Decide depends on the open crossings that it asks about, and on the completion of those that
+ *   it lets the far unit forget.
+ * - A Complete depends on the far unit's decision.
+ * - A part of a spread account depends on the account in its own unit.
  *
  * A log may end with entries of a deposed leader, which the lost servers have since replaced. There
- * a sequence can stand for another transfer, a transfer can have another outcome, and a seal can
- * come earlier. So it is not enough to compare counters: records, statuses and amounts must be the
- * same, and the other unit must have had them before it sealed a later epoch than its message
- * names. halves.ts checks a result without looking at entries, and formal/cut.pml models these rules.
+ * a sequence number can denote another transfer, a transfer can have another outcome, and a seal
+ * can come earlier. So comparing counters is not enough: records, statuses and amounts must match,
+ * and the other unit must have had them before it sealed a later epoch than its message names.
+ *
+ * halves.ts checks the result without looking at entries, and formal/cut.pml models these rules.
  */
 import { isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
 import { kindOfItem, readEntry, type SubBatch } from '../entry.ts';
@@ -40,19 +40,27 @@ import { CREATED } from '../status.ts';
 import { equal, isZero } from '../u128.ts';
 import { readSafeU64 } from '../words.ts';
 
-/** The machines of all units, while their logs are replayed side by side. */
+/**
+ * Checks causal dependencies between units while their logs are replayed side by side for a
+ * disaster promotion.
+ */
 export class Replay {
   readonly #machines: readonly Machine[];
-  /** Each unit's channels as of the seals that it has made in the replay, oldest first. */
+  /**
+   * For each unit, its cross-unit transfer state (channels) at each epoch seal made during the
+   * replay, oldest first.
+   */
   readonly #sealed: { readonly epoch: number; readonly channels: Channels }[][];
 
-  /** The machines ascend from unit 1. */
+  /** `machines` has the state machines of all units, from unit 1 on. */
   constructor(machines: readonly Machine[]) {
     this.#machines = machines;
     this.#sealed = machines.map(() => []);
   }
 
-  /** True if the other units' machines show all that this entry of `unit` rests on. */
+  /**
+   * Whether the other units have already applied everything on which this entry of `unit` depends.
+   */
   mayApply(unit: number, words: Uint32Array): boolean {
     return readEntry(words).subBatches.every((subBatch) => {
       if (subBatch.kind === SubBatchKind.decide) return this.#isOpened(unit, subBatch, words);
@@ -61,7 +69,10 @@ export class Replay {
     });
   }
 
-  /** Call this after each entry, for a machine keeps only its newest seals. */
+  /**
+   * Records the unit's new epoch seals. Call it after each entry, because a state machine keeps
+   * only its newest seals.
+   */
   applied(unit: number): void {
     const sealed = this.#sealed[unit - 1]!;
     for (const [epoch, rows] of this.#machines[unit - 1]!.sealedCrossings) {
@@ -75,7 +86,10 @@ export class Replay {
     }
   }
 
-  /** Gives the last state of a unit's channels in which it could have sent a message of that epoch. */
+  /**
+   * Returns the latest cross-unit transfer state (channels) from which `unit` could have sent a
+   * message of `epoch`.
+   */
   #channelsIn(unit: number, epoch: number): ChannelsView {
     const next = this.#sealed[unit - 1]!.find((seal) => seal.epoch > epoch);
     return next?.channels ?? this.#machines[unit - 1]!.channels;
@@ -90,7 +104,8 @@ export class Replay {
     for (let i = 0; i < count; i += 1) {
       const sequence = readSafeU64(words, itemAt(decide, i) + DecideItemWord.sequence);
       if (sequence > home.lastSequence) return false;
-      // A crossing that is complete was committed, so no deposed leader can have another one here.
+      // A completed crossing was committed, so no deposed leader can have a different one with this
+      // sequence.
       const place = channels.findOpen(home, sequence);
       if (place >= 0 && !isSameCrossing(rowOf(channels, place), decide, words, i)) return false;
     }
@@ -108,7 +123,7 @@ export class Replay {
       if (place < 0) continue;
       const far = this.#channelsIn(complete.unit, words[at + COMPLETE_EPOCH_WORD]!).find(unit);
       if (far === undefined) return false;
-      // The far unit's books may be so far ahead that they know of this very entry.
+      // The far unit's books may be so far ahead that they already reflect this entry.
       if (sequence <= far.forgottenThrough) continue;
       const decided = far.decided.find(sequence);
       if (decided < 0 || far.decided.words[decided + DecidedWord.status] !== status) return false;
@@ -146,7 +161,10 @@ function itemAt({ bodyAt }: SubBatch, item: number): number {
   return bodyAt + DECIDE_HEADER_WORDS + item * DECIDE_ITEM_WORDS;
 }
 
-/** True if the item of a Decide asks about exactly this OPEN row. */
+/**
+ * Whether item `item` of a Decide sub-batch refers to exactly the open cross-unit transfer in
+ * `row`.
+ */
 function isSameCrossing(
   row: Uint32Array,
   decide: SubBatch,

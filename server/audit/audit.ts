@@ -25,26 +25,38 @@ import type { AuditTask, KnownHeads } from './thread/messages.ts';
 import { Repairs } from './thread/repairs.ts';
 
 const POLL_MS = 10;
-/** Other zones get this long to sign a new epoch before the seal fails. */
+/** How long `seal` waits for another zone to cosign a new epoch before it fails. */
 const COVER_MS_MAX = 60_000;
-/** Another server stands in for one that signs no epoch for this long. */
+/**
+ * If the log of epochs has unsigned leaves for this long, a server signs it even though it does not
+ * lead the cluster registry.
+ */
 const STAND_IN_MS = 2_000;
-/** A unit's checkpoints may lag under load, and pause for hours while its leader rebuilds the log. */
+/**
+ * If a unit's audit log has unsigned leaves for this long, a follower signs it in place of the
+ * leader. Checkpoints may lag under load, and pause for hours while the leader rebuilds its log.
+ */
 const UNIT_STAND_IN_MS = 15_000;
-/** A server whose log of epochs lacks more than these sends callers to another. */
+/**
+ * A server whose log of epochs is behind by more than this number of epochs redirects callers to
+ * another server.
+ */
 const EPOCHS_BEHIND_MAX = 1_000;
-/** A server that has been silent for this long is not asked first to cosign. */
+/** A remote server is preferred as cosigner only if it was heard from within this time. */
 const HEARD_MS = 500;
 
-/** A log has had leaves beyond its checkpoint of this size since `sinceMs`. */
+/**
+ * Since when (`sinceMs`, monotonic) an audit log has had leaves beyond its checkpoint of
+ * `checkpointSize` leaves.
+ */
 interface Unsigned {
   readonly checkpointSize: number;
   readonly sinceMs: number;
 }
 
-/** The state of one log, as servers show it to people. */
+/** The state of one audit log, as shown in a server's status. */
 export interface AuditView extends LogProgress {
-  /** The log has had leaves that no checkpoint covers for this long. It is 0 if there are none. */
+  /** How long the log has had leaves that no signed checkpoint covers. 0 if there are none. */
   readonly unsignedMs: number;
 }
 
@@ -54,8 +66,8 @@ type Core = Pick<
 >;
 
 /**
- * The audit logs of a running server. A thread of their own keeps them: this class tells it of new
- * commits, and has the logs sealed and signed.
+ * The main thread's side of a server's audit logs. A worker thread maintains the logs. This class
+ * notifies it of new commits, and drives sealing, signing and exports.
  */
 export class Audit {
   readonly thread: AuditThread;
@@ -72,15 +84,16 @@ export class Audit {
   readonly #heads: SealHeads;
   readonly #calls: AuditCalls;
   readonly #sealTimer: NodeJS.Timeout;
+  /** By unit: the books' index when the audit thread was last notified. */
   readonly #told: number[] = [];
-  /** The books of each unit were last written for the seal of this epoch. */
+  /** By unit: the epoch for which `sealHeads` last forced a write-back of the books. */
   readonly #folded: number[] = [];
   readonly #ledgers: LedgersFile;
-  /** Maps the number of a log to the leaves that no checkpoint covers. */
+  /** By log number: since when the log has had leaves that no checkpoint covers. */
   readonly #unsigned = new Map<number, Unsigned>();
-  /** The thread was last told to keep these logs. */
+  /** The log numbers that the audit thread was last told to maintain, joined by commas. */
   #held = '';
-  /** The sum of all sealed sizes changes whenever a log takes a seal. */
+  /** Sum of all logs' sealed sizes. A change shows that some log has a new epoch seal. */
   #sealed = 0;
   #isSealing = false;
 
@@ -128,7 +141,8 @@ export class Audit {
         const { topology } = core.registry;
         const cityOf = (of: number) => topology && zoneOfServer(topology, of)?.city;
         const heard = core.health.peers.find((peer) => peer.server === id)?.heardMsAgo ?? Infinity;
-        // What a far server cosigns is safe only if that server can be promoted.
+        // A remote server's cosignature protects against losing the city only if that server can be
+        // promoted.
         const far = this.#keepers.filter((one) => cityOf(one) !== cityOf(server));
         const isFar = far.length > 0 ? far.includes(id) : cityOf(id) !== cityOf(server);
         return isFar && heard < HEARD_MS;
@@ -150,7 +164,7 @@ export class Audit {
       keep: (note) => this.thread.ask('keep', [note]),
       log,
     });
-    // A server that has yet to be added would be refused, and that would go into access logs.
+    // A server that is not yet a member would be refused, which would fill the access logs.
     const isMember = () => core.registry.topology?.servers.some(({ id }) => id === server);
     this.otherKeys = new OtherKeys({
       clusterId,
@@ -177,7 +191,7 @@ export class Audit {
     return this.thread.progress;
   }
 
-  /** Counts the corrupt audit files found since the start. */
+  /** Number of corrupt audit files found since the server started. */
   get corruptions(): number {
     return this.#repairs.corruptions;
   }
@@ -186,15 +200,21 @@ export class Audit {
     return this.progress.map((one) => ({ ...one, unsignedMs: this.#unsignedMs(one.log) }));
   }
 
-  /** Has the thread keep the logs of the units held now. Resolves once it has closed all others. */
+  /**
+   * Makes the audit thread maintain exactly the logs of the units that this server now hosts.
+   * Resolves once it has closed all other logs.
+   */
   async followHoldings(): Promise<void> {
     const logs = this.#heldLogs();
     this.#held = logs.join();
-    // A thread that has ended has told so, and has no files.
+    // A thread that has ended has reported that itself, and has no open files.
     await this.thread.ask('hold', logs).catch(() => {});
   }
 
-  /** Gives the newest checkpoint of a log, if there is one. Throws `no_copy` and `not_keeper`. */
+  /**
+   * Returns the newest signed checkpoint of a log, or null if there is none. Throws `no_copy` or
+   * `not_keeper` if this server does not have the log.
+   */
   checkpoint(log: number): Promise<string | null> {
     if (log > this.#place.units || this.#heldLogs().includes(log))
       return this.thread.ask('checkpoint', log);
@@ -207,9 +227,10 @@ export class Audit {
   }
 
   /**
-   * Seals a new epoch, or completes one that was begun, and gives its number once this server has
-   * checkpoints that cover it. Throws `unavailable` if that takes too long, or if this server is cut
-   * off, and `not_keeper`.
+   * Seals a new epoch (a snapshot of all units) if `requested` is 0, and otherwise waits for that
+   * epoch. Returns its number once this server has signed checkpoints that cover it. Throws
+   * `unavailable` on a timeout or if this server is partitioned, and `not_keeper` if its log of
+   * epochs is not ready.
    */
   async seal(asked: number): Promise<number> {
     this.#assertEpochs();
@@ -228,7 +249,10 @@ export class Audit {
     return epoch;
   }
 
-  /** Gives the generation of the new keys once they have signed all logs. */
+  /**
+   * Rotates the signing keys of all audit logs. Returns the new key generation once the new keys
+   * have signed all logs.
+   */
   async rotateKeys(): Promise<number> {
     this.#assertEpochs();
     if (!this.#holdsAll) await this.#heads.askAll();
@@ -244,9 +268,9 @@ export class Audit {
   }
 
   /**
-   * Signs heads of other servers' logs that equal those of this server. Somebody waits for the
-   * answer, so books that are not as far are written now. Where only the log lags, a commit would
-   * not help.
+   * Cosigns another server's log heads (size and root) where they equal this server's. The caller
+   * is waiting, so books that are behind a head are written back at once. If only the audit log
+   * lags, a write-back would not help.
    */
   cosign(heads: readonly LogHead[]): Promise<readonly Cosignature[]> {
     for (const { log, size } of heads) {
@@ -261,7 +285,11 @@ export class Audit {
     return this.thread.ask('cosign', heads);
   }
 
-  /** Tells another server what this one knows of these epochs. Books with a new seal are written now. */
+  /**
+   * Returns, for another server's log of epochs, the units' log heads that this server knows for
+   * these epochs. `hasNews` is whether any log has unsealed records. Books with a new seal are
+   * written back at once.
+   */
   async sealHeads(epochs: readonly number[]): Promise<KnownHeads & { readonly hasNews: boolean }> {
     for (const unit of this.#core.units) {
       if (this.#folded[unit.unit] !== unit.machine.epoch) unit.writeBackNow();
@@ -270,7 +298,7 @@ export class Audit {
     return { ...(await this.thread.ask('knownHeads', epochs)), hasNews: this.#hasNews };
   }
 
-  /** Nothing reads the books any more once this resolves. */
+  /** Stops all audit work. Once it resolves, the audit thread no longer reads the books. */
   async close(): Promise<void> {
     clearInterval(this.#sealTimer);
     this.#missed.close();
@@ -282,7 +310,10 @@ export class Audit {
     await lastRound;
   }
 
-  /** The log of epochs has one leaf for each epoch, added once all units have sealed it. */
+  /**
+   * Whether signed checkpoints cover `epoch`, both in the log of epochs and in the logs of this
+   * server's units.
+   */
   async #covers(epoch: number): Promise<boolean> {
     const late = this.#holdsAll ? [] : this.#catchingUp;
     const logs = this.progress.filter(({ log }) => !late.includes(log));
@@ -294,7 +325,10 @@ export class Audit {
     );
   }
 
-  /** Two servers that lead a log for a moment do no harm, for both sign the same tree. */
+  /**
+   * Returns the logs that this server should sign: those that it leads, and those left unsigned for
+   * too long. Two signers at once do no harm, because both sign the same tree.
+   */
   #led(): number[] {
     const { registry, units } = this.#core;
     const led = units
@@ -325,7 +359,9 @@ export class Audit {
     return this.#core.units.length === this.#place.units;
   }
 
-  /** Gives the units whose books or audit logs are still being made here, which may take hours. */
+  /**
+   * The units whose books or audit logs are still being built on this server, which may take hours.
+   */
   get #catchingUp(): number[] {
     const logs = this.progress.filter(({ wasLevel, behind }) => !wasLevel && behind > this.#lagMax);
     const empty = this.#core.units.filter(
@@ -334,7 +370,7 @@ export class Audit {
     return [...logs.map(({ log }) => log), ...empty.map(({ unit }) => unit)];
   }
 
-  /** True if a server may lack some units. */
+  /** Whether units are placed on specific servers, so that a server may not have all units. */
   get #isPlaced(): boolean {
     const { placements = [] } = this.#core.registry.topology?.layout ?? {};
     return placements.length > 0 || this.#keepers.length > 0;
@@ -344,12 +380,15 @@ export class Audit {
     return this.#core.registry.topology?.layout?.keepers ?? [];
   }
 
-  /** Gives the other servers that keep a log. */
+  /** Returns the other servers that maintain this audit log. */
   #keeping(log: number): ServerRow[] {
     return this.#others().filter(({ id }) => keepsLog(this.#core.registry.topology, id, log));
   }
 
-  /** A new server may need minutes for its log of epochs, so callers are sent to another. */
+  /**
+   * Throws `not_keeper`, which redirects the caller, unless this server's log of epochs is ready. A
+   * new server may need minutes for it.
+   */
   #assertEpochs(): void {
     if (this.#holdsAll) {
       const isRepaired =
@@ -375,7 +414,7 @@ export class Audit {
     this.#repairs.tellBooks();
   }
 
-  /** Call this at least with each heartbeat. It tells the thread of new commits in the books. */
+  /** Notifies the audit thread of new commits in the books. Call it at least once per heartbeat. */
   tellNews(): void {
     this.#tellHeld();
     const { topology } = this.#core.registry;
@@ -394,9 +433,9 @@ export class Audit {
       if (size <= checkpointSize) this.#unsigned.delete(log);
       else if (this.#unsigned.get(log)?.checkpointSize !== checkpointSize)
         this.#unsigned.set(log, { checkpointSize, sinceMs: performance.now() });
-      // Slowing a unit down for its audit log makes sense only while the log can catch up soon. A
-      // log that is made anew or can't continue would hold the unit up for long, and nothing of it
-      // is lost.
+      // Backpressure on a unit makes sense only while its audit log can catch up soon. A log that
+      // is being rebuilt or has stopped would stall the unit for long, and loses nothing by
+      // lagging.
       if (wasLevel && error === '' && behind > this.#lagMax) lags.add(log);
     }
     for (const unit of this.#core.units) unit.auditLags = lags.has(unit.unit);

@@ -13,8 +13,8 @@ const { method } = Audit;
 const PASSING = [status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
 
 /**
- * Gives the addresses of the servers to which a refusal sends its caller, or null for any other
- * error. Nothing of such a call was done.
+ * Returns the server addresses to which a refusal redirects its caller, or null for any other
+ * error. A redirected call has had no effect.
  */
 function sentTo(error: unknown): readonly string[] | null {
   const { metadata, servers } = error as Partial<ServiceError & { servers: readonly string[] }>;
@@ -22,14 +22,17 @@ function sentTo(error: unknown): readonly string[] | null {
   return value === undefined ? (servers ?? null) : parseServers(value.toString());
 }
 
-/** Asks a server, and while none can serve the call just now each server that a refusal has named. */
+/**
+ * Calls `ask` with `address`. While the result is UNAVAILABLE or RESOURCE_EXHAUSTED, tries each
+ * server to which a refusal has redirected, once.
+ */
 export async function atKeeper<T>(
   address: string,
   ask: (address: string) => Promise<T>,
 ): Promise<T> {
   const tried = new Set([address]);
   let last: unknown;
-  // A set's loop also takes what is added on the way.
+  // Iterating a Set also visits the items added meanwhile.
   for (const next of tried) {
     try {
       return await ask(next);
@@ -42,7 +45,7 @@ export async function atKeeper<T>(
   throw last;
 }
 
-/** Calls the Audit service of other servers. */
+/** Client for the Audit gRPC service of other servers. */
 export class AuditCalls {
   readonly #calls: Calls;
 
@@ -85,7 +88,7 @@ export class AuditCalls {
     await this.#calls.call(address, method.keepCheckpoints, { notes: [...notes] });
   }
 
-  /** Gives the server's newest checkpoint of a log, or null if it has none. */
+  /** Returns the server's newest signed checkpoint of a log, or null if it has none. */
   async checkpoint(address: string, log: number): Promise<string | null> {
     try {
       return (await this.#calls.call(address, method.getCheckpoint, { log })).note;
@@ -95,7 +98,10 @@ export class AuditCalls {
     }
   }
 
-  /** Seals the epoch `epoch`, or a new one if that is 0, and gives its number. */
+  /**
+   * Has the server seal `epoch` (a snapshot of all units), or a new epoch if that is 0. Returns the
+   * epoch's number.
+   */
   async seal(address: string, epoch: number, withinMs: number): Promise<number> {
     return (await this.#calls.call(address, method.seal, { epoch }, withinMs)).epoch;
   }
@@ -104,7 +110,7 @@ export class AuditCalls {
     await this.#calls.call(address, method.confirmBackup, { timeMs: BigInt(Date.parse(time)) });
   }
 
-  /** Gives the generation of the new keys. */
+  /** Has the server rotate the audit logs' signing keys. Returns the new key generation. */
   async rotateKeys(address: string, withinMs: number): Promise<number> {
     return (await this.#calls.call(address, method.rotateKeys, {}, withinMs)).generation;
   }
@@ -114,8 +120,8 @@ export class AuditCalls {
   }
 
   /**
-   * Yields the files of a bundle in pieces. The server makes a piece only when one is taken. Fails
-   * with the error of the call, or with the reason of `signal`.
+   * Streams the files of an audit bundle in chunks, with backpressure. Fails with the call's error,
+   * or with the reason of `signal`.
    */
   async *export(
     address: string,
@@ -126,7 +132,7 @@ export class AuditCalls {
     for await (const { path, content } of pieces) yield { path, bytes: content };
   }
 
-  /** Yields the files of a backup's next cut in pieces, as `export` does. */
+  /** Streams the files of a backup's next increment (cut) in chunks, with backpressure. */
   async *backup(
     address: string,
     request: BackupRequest,
@@ -136,7 +142,10 @@ export class AuditCalls {
     for await (const { path, content } of pieces) yield { path, bytes: content };
   }
 
-  /** Yields what a holder sends of a unit for this server's export, as `export` does. */
+  /**
+   * Streams another server's response to an encoded request about its replica of `unit`, for an
+   * export that this server is making.
+   */
   async *exportUnit(
     address: string,
     unit: number,

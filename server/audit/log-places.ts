@@ -2,8 +2,9 @@ import { holdersOf, type Places, placementOf } from '../core/topology.ts';
 import { EPOCHS_LOG } from './log/store.ts';
 
 /**
- * Tells whether the registry has a server keep an audit log. All servers keep the log of epochs, and
- * all logs while the registry is not known. A copy that moves away counts until it has arrived.
+ * Whether `server` maintains this audit log, according to the cluster registry. All servers
+ * maintain the log of epochs, and all logs while the topology is unknown. During a replica's move,
+ * the old server still counts.
  */
 export function keepsLog(topology: Places | null, server: number, log: number): boolean {
   if (log === EPOCHS_LOG || topology?.layout === undefined) return true;

@@ -7,35 +7,40 @@ import type { AuditCalls } from './calls.ts';
 interface WaitingLog {
   readonly log: number;
   readonly checkpointSize: number;
-  /** The log has had leaves that no checkpoint covers for this long. */
+  /** How long the log has had leaves that no signed checkpoint covers. */
   readonly unsignedMs: number;
 }
 
 export interface MissedCheckpointsOptions {
   readonly logs: () => readonly WaitingLog[];
-  /** Gives all servers but this one. */
+  /** Returns all servers except this one. */
   readonly others: () => readonly Pick<ServerRow, 'id' | 'address'>[];
-  /** Tells whether a server keeps a log. */
+  /** Whether a server maintains an audit log. */
   readonly holds: (server: number, log: number) => boolean;
   readonly calls: Pick<AuditCalls, 'checkpoint'>;
-  /** Keeps a checkpoint if its signature is right and this server has the same root. */
+  /** Stores a checkpoint if its signature is valid and this server has the same root. */
   readonly keep: (note: string) => Promise<unknown>;
   readonly log: LogLine;
 }
 
-/** By now a leader has usually sent a checkpoint, and `status` does not yet tell of a trouble. */
+/**
+ * How long a log may have unsigned leaves before its checkpoint is fetched from other servers. By
+ * then the leader has usually sent one, and `status` does not yet report a problem.
+ */
 const OVERDUE_MS = 2_000;
 const ASK_EACH_MS = 500;
 
 /**
- * Fetches checkpoints that this server has missed. A leader sends each one once, and makes no other
- * until the log grows. Where nobody books, a server that is new, was away or has lost its audit
- * files would so stay without checkpoints that all others have.
+ * Fetches signed checkpoints that this server has missed. A leader sends each one once, and makes
+ * no other until the log grows. In an idle cluster, a server that is new, was down or has lost its
+ * audit files would otherwise never get them.
  */
 export class MissedCheckpoints {
   readonly #options: MissedCheckpointsOptions;
   readonly #timer = setInterval(() => this.#askNext(), ASK_EACH_MS);
-  /** The servers whose answer is awaited. A silent one keeps no other from being asked. */
+  /**
+   * Servers with a request in flight. An unresponsive server does not delay requests to the others.
+   */
   readonly #asked = new Set<number>();
   #turn = 0;
   #isClosed = false;
@@ -72,7 +77,7 @@ export class MissedCheckpoints {
       if (this.#isClosed) return;
       const note = await calls.checkpoint(address, log);
       if (note === null) continue;
-      // Agreement on an old checkpoint must not end the alarm that two servers differ after it.
+      // Agreement on an old checkpoint must not clear the alarm that 2 servers differ after it.
       if (parseCheckpoint(parseNote(note).text).size > checkpointSize) await keep(note);
     }
   }

@@ -13,26 +13,29 @@ export interface OtherKeysOptions {
   readonly clusterId: string;
   /** The folder of the audit logs. */
   readonly folder: string;
-  /** Gives all members but this server. */
+  /** Returns all members of the cluster except this server. */
   readonly others: () => readonly Other[];
   readonly calls: Pick<AuditCalls, 'keys'>;
   readonly log: LogLine;
 }
 
 const FILE = 'other-cosigners.txt';
-/** A server that has not told its key is asked this often. */
+/** Retry interval for fetching a server's cosigning key. */
 const ASK_EACH_MS = 2_000;
-/** A server that has lost its key makes a new one, so each is asked again after this time. */
+/**
+ * Interval at which each server's cosigning key is fetched again, because a server that loses its
+ * key makes a new one.
+ */
 const REFRESH_MS = 60_000;
 
 /**
- * Remembers the keys by which the other servers cosign, so that a policy can name a server that is
- * down. Nothing that this server signs or accepts depends on them.
+ * Caches the other servers' public cosigning keys on disk, so that an auditor's policy file can
+ * name a server that is down. Nothing that this server signs or accepts depends on them.
  */
 export class OtherKeys {
   readonly #options: OtherKeysOptions;
   readonly #timer = setInterval(() => this.#askDue(), ASK_EACH_MS);
-  /** Maps a server to the time at which it is asked next. */
+  /** By server id: the monotonic time at which its key is next fetched. */
   readonly #dueMs = new Map<number, number>();
   #keys: readonly string[];
   #isClosed = false;
@@ -75,11 +78,14 @@ export class OtherKeys {
   }
 }
 
-/** A file that is missing or corrupt is made anew from the servers' answers. */
+/**
+ * Reads the cached keys. Returns none if the file is missing or corrupt, and it is then rebuilt
+ * from the servers' responses.
+ */
 function keysIn(file: string): string[] {
   try {
     const keys = readFileSync(file, 'utf8').match(/\S+/g) ?? [];
-    // Each key has a checksum.
+    // Parsing verifies each key's checksum.
     for (const key of keys) parseVerifierKey(key);
     return keys;
   } catch {

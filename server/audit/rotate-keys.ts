@@ -10,14 +10,14 @@ export interface RotationOptions {
   readonly core: Pick<Server, 'units' | 'changes'>;
   readonly thread: AuditThread;
   readonly calls: AuditCalls;
-  /** These are all servers but this one. */
+  /** All servers except this one. */
   readonly others: readonly ServerRow[];
 }
 
 /**
- * Gives all units the next key of the secret file, and returns its generation. The next call
- * completes a rotation that broke off. Throws before anything changes if a server has other
- * secrets, for it could not sign any more.
+ * Switches all units' audit logs to the next signing key from the secret file, and returns its
+ * generation. Calling it again completes an interrupted rotation. Throws before any change if a
+ * server has different secrets, because that server could no longer sign.
  */
 export async function rotateKeys(options: RotationOptions): Promise<number> {
   const { core, thread, calls, others } = options;

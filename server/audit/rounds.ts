@@ -11,49 +11,58 @@ export interface RoundsOptions {
   readonly checkpointMs: number;
   readonly thread: Pick<AuditThread, 'ask' | 'progress'>;
   readonly calls: Pick<AuditCalls, 'cosign' | 'keep'>;
-  /** Gives the logs that this server signs now. */
+  /** Returns the audit logs that this server is currently responsible for signing. */
   readonly led: () => readonly number[];
-  /** Gives all servers but this one. */
+  /** Returns all servers except this one. */
   readonly others: () => readonly ServerRow[];
-  /** Tells whether a server keeps a log. */
+  /** Whether a server maintains an audit log. */
   readonly holds: (server: number, log: number) => boolean;
-  /** Tells whether a server stands in another city, and has been heard just now. */
+  /**
+   * Whether a server is in another city and was heard from just now, which makes it a preferred
+   * cosigner.
+   */
   readonly isFarAndHeard: (server: number) => boolean;
   readonly log: LogLine;
 }
 
 /**
- * The pause between two rounds takes at least this share of `checkpointMs`, however long a round
- * took, so that the thread has time for others.
+ * Minimum pause between 2 signing rounds, as a fraction of `checkpointMs`, so that the audit thread
+ * has time for other work.
  */
 const PAUSE_SHARE = 0.1;
 
 /**
- * A call carries this many heads. On a busy machine each takes milliseconds, and a call that takes
- * too long brings no answer at all.
+ * Maximum number of log heads per cosigning call. On a busy machine each takes milliseconds, and a
+ * call that times out returns nothing.
  */
 const HEADS_AT_ONCE = 32;
 
-/** A server of another city gets this long to cosign the log of epochs, before a nearer one is asked. */
+/**
+ * Timeout for a server in another city to cosign the log of epochs, after which a nearer server is
+ * tried.
+ */
 const FAR_CITY_MS = 400;
 
 /**
- * Signs the logs that this server leads: each `checkpointMs` if they have grown, and at once if
- * they were sealed. Nothing is signed before a server of another zone has the same root.
+ * Produces signed checkpoints of the audit logs that this server leads: every `checkpointMs` if
+ * they have grown, and at once after an epoch seal. Nothing is signed before a server in another
+ * zone has cosigned the same root.
  *
- * Auditors keep the checkpoints of the log of epochs, so another city is asked for these first. What
- * it has cosigned outlives the loss of this one.
+ * Auditors keep the checkpoints of the log of epochs, so another city is tried first for these:
+ * what it has cosigned survives the loss of this city.
  */
 export class Rounds {
   readonly #options: RoundsOptions;
   #timer: NodeJS.Timeout;
   #running: Promise<void> | null = null;
   #isClosed = false;
-  /** The server that has cosigned last is asked first. */
+  /**
+   * Id of the server that last cosigned a unit's log, which is tried first. 0 if there is none yet.
+   */
   #cosigner = 0;
   /**
-   * Maps a log to a head that nobody has cosigned yet. The same head is asked for again, because a
-   * server that lags would never reach a newer one.
+   * By log: a head (size and root) that no server has cosigned yet. The same head is retried,
+   * because a lagging server would never reach a newer one.
    */
   readonly #waiting = new Map<number, LogHead>();
   #trouble = '';
@@ -63,7 +72,10 @@ export class Rounds {
     this.#timer = setTimeout(() => this.#run(), options.checkpointMs);
   }
 
-  /** Somebody waits for each seal, so a seal without a checkpoint starts a round at once. */
+  /**
+   * Starts a signing round at once if a log has an epoch seal without a checkpoint, because a
+   * caller is waiting for each seal.
+   */
   progressed(): void {
     if (this.#running !== null || this.#isClosed) return;
     const led = new Set(this.#options.led());
@@ -96,7 +108,7 @@ export class Rounds {
       });
   }
 
-  /** Logs a trouble when it begins, and not in each round. */
+  /** Logs a problem when it first occurs, not in every round. An empty text means no problem. */
   #tell(trouble: string): void {
     const isNew = trouble !== this.#trouble;
     this.#trouble = trouble;
@@ -127,7 +139,7 @@ export class Rounds {
     if (items.length === 0) return;
     const { thread, calls, others, holds, log } = this.#options;
     const notes = await thread.ask('sign', items);
-    // A server that does not answer fetches what it has missed, so nobody waits for it.
+    // Not awaited: a server that does not respond fetches the missed checkpoints itself.
     for (const { id, address } of others()) {
       const held = notes.filter((note) => holds(id, logOfOrigin(note.split('\n', 1)[0]!)));
       if (held.length === 0) continue;
@@ -138,9 +150,10 @@ export class Rounds {
   }
 
   /**
-   * Gives the heads that a server of another zone has signed, or all of them where there is no
-   * other zone. `late` are the heads that no other server has reached yet. A head that is smaller
-   * than a signed tree is in neither, for nobody will ever sign it.
+   * Collects cosignatures for log heads. `items` are the heads that a server in another zone has
+   * cosigned, or all heads if there is no other zone. `late` are those to retry, because no other
+   * server has reached them yet. A head smaller than an already signed tree is in neither, because
+   * it will never be signed.
    */
   async #cosigned(
     heads: readonly LogHead[],
@@ -171,7 +184,8 @@ export class Rounds {
         const unsigned = left.filter((head) => !asked.includes(head));
         for (const [i, head] of asked.entries()) {
           const answer = answers[i];
-          // Once a server has shown a larger tree, another that lags must not sign this one.
+          // Once a server has reported a larger signed tree, a lagging server must not sign this
+          // one.
           if (answer === undefined || (answer.line === '' && answer.signedSize === 0))
             unsigned.push(head);
           else if (answer.signedSize === 0) items.push({ head, cosignatures: [answer] });
@@ -186,7 +200,7 @@ export class Rounds {
     }
     for (const head of left)
       if ((refusals.get(head) ?? 0) > 1) await thread.ask('outvoted', head.log);
-    // An outvoted head is not asked for again, for its store is rebuilt.
+    // A head that 2 servers contradict is not retried, because the local store is being rebuilt.
     return {
       items,
       late: left.filter((head) => !tooSmall.has(head) && (refusals.get(head) ?? 0) < 2),

@@ -6,21 +6,26 @@ import type { AuditThread } from './thread/audit-thread.ts';
 export interface SealHeadsOptions {
   readonly thread: Pick<AuditThread, 'ask'>;
   readonly calls: Pick<AuditCalls, 'sealHeads'>;
-  /** Gives all servers but this one, or none while every server has all units. */
+  /** Returns all servers except this one, or none while every server has all units. */
   readonly others: () => readonly ServerRow[];
-  /** Tells whether there may be epochs beyond this server's log of epochs. */
+  /** Whether there may be epochs beyond the end of this server's log of epochs. */
   readonly isBehind: () => boolean;
   readonly log: LogLine;
 }
 
-/** The pause between two questions doubles from the one to the other, until there is news. */
+/** Initial polling interval. It doubles up to PAUSE_MS_MAX, and `hurry` resets it. */
 const PAUSE_MS_MIN = 40;
 const PAUSE_MS_MAX = 1_000;
 
-/** Asks the other servers for the heads that the log of epochs lacks, and hands them to the thread. */
+/**
+ * Polls the other servers for the units' log heads (size and root at each epoch) that this server's
+ * log of epochs is missing, and passes them to the audit thread.
+ */
 export class SealHeads {
   readonly #options: SealHeadsOptions;
-  /** The servers whose answer is awaited. A silent one keeps no other from being asked. */
+  /**
+   * Servers with a request in flight. An unresponsive server does not delay requests to the others.
+   */
   readonly #asked = new Set<number>();
   #timer: NodeJS.Timeout | null;
   #pauseMs = PAUSE_MS_MIN;
@@ -30,7 +35,10 @@ export class SealHeads {
     this.#timer = setTimeout(() => this.#round(), this.#pauseMs);
   }
 
-  /** A unit has sealed an epoch, or somebody waits for one. */
+  /**
+   * Polls at once and resets the backoff. Call it when a unit has sealed an epoch, or a caller is
+   * waiting for one.
+   */
   hurry(): void {
     if (this.#timer === null || this.#pauseMs === PAUSE_MS_MIN) return;
     clearTimeout(this.#timer);
@@ -38,7 +46,10 @@ export class SealHeads {
     this.#timer = setTimeout(() => this.#round(), 0);
   }
 
-  /** Learns the generations of all units' keys, and tells whether a unit has records to seal. */
+  /**
+   * Polls all other servers once, to learn the key generations of all units. Returns whether any
+   * server has unsealed records.
+   */
   async askAll(): Promise<boolean> {
     const answers = await Promise.all(this.#options.others().map((one) => this.#ask(one, [])));
     return answers.includes(true);
@@ -60,7 +71,7 @@ export class SealHeads {
         void this.#ask(server, epochs).then(() => this.#asked.delete(server.id));
       }
     };
-    // A thread that has ended has told so.
+    // A thread that has ended has reported that itself.
     thread.ask('lackingEpochs', isBehind()).then(askFor, () => {});
   }
 

@@ -1,15 +1,18 @@
 import type { AuditView } from './audit.ts';
 
-/** A log that is not as it should be. */
+/** An audit log that has an error, or whose signed checkpoint is overdue. */
 export interface AuditTrouble {
   readonly log: number;
-  /** The time is rounded to whole milliseconds. */
+  /** How long the log has had leaves that no signed checkpoint covers, in whole milliseconds. */
   readonly unsignedMs: number;
-  /** An empty text means that the log only lags. */
+  /** The error's text, or '' if the log only lags. */
   readonly error: string;
 }
 
-/** By default a checkpoint comes each second, so a log without one for this long has a trouble. */
+/**
+ * How long a log may have unsigned leaves before that is reported as a problem. By default there is
+ * a checkpoint every second.
+ */
 const LAG_MS = 5_000;
 const DIFFERS = `another server has different records: one of the two is wrong, see docs/operate/troubleshoot.md#an-audit-log-differs-or-has-stopped`;
 

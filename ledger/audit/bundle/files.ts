@@ -1,19 +1,9 @@
 /**
- * A bundle is what an auditor takes away: a folder of records, account states, proofs and
- * checkpoints for one scope and period, with a verifier that needs no server. This folder has the
- * forms that the server and the command share. request.ts says what can be asked for and how files
- * are streamed in parts, and this file writes those files that have a form of their own.
- * server/audit/export/ chooses the content.
+ * Formats the files of an audit bundle that have a syntax of their own, and signs its manifest. A
+ * backup's cuts use a manifest of the same form.
  *
- * Two things vouch for a bundle. Proofs lead from its entries to signed checkpoints, and from
- * states and totals to the roots in a seal: they tie the content to the audit logs. The manifest
- * lists every other file with its size and hash, and is signed: it shows that no file was added,
- * dropped or changed since the export. It hashes the parts as they pass, so that it needs no file
- * in memory. The caller adds each file's parts in order, and signs once at the end.
- *
- * The cuts of a backup travel in the same parts, under a manifest of the same form. Verifiers that
- * auditors already have read these bytes, so the forms must not change. docs/reference/audit-format.md
- * specifies them under "Bundles".
+ * Verifiers that auditors already have read these bytes, so the formats must not change. They are
+ * specified in docs/reference/audit-format.md, under "Bundles".
  */
 import { createHash, type Hash } from 'node:crypto';
 import { toBase64 } from '../base64.ts';
@@ -21,12 +11,10 @@ import type { SignerKey } from '../key.ts';
 import { formatNote, signText } from '../note.ts';
 import type { BundlePart } from './request.ts';
 
-// Some files of a bundle have a form of their own, which docs/reference/audit-format.md tells under
-// "Bundles".
 
 /**
- * Writes a C2SP tlog-proof, with `entry` as its extra data. `checkpoint` is the signed note that
- * the proof leads to.
+ * Formats an inclusion proof as a C2SP tlog-proof, with `entry` as its extra data. `checkpoint` is
+ * the signed checkpoint to which the proof leads.
  */
 export function proofFile(
   entry: Uint8Array,
@@ -38,12 +26,15 @@ export function proofFile(
   return `${head}${hashLines(proof)}\n${checkpoint}`;
 }
 
-/** Writes a hash a line. */
+/** Formats hashes as base64, one per line. */
 export function hashLines(hashes: readonly Uint8Array[]): string {
   return hashes.map((hash) => `${toBase64(hash)}\n`).join('');
 }
 
-/** Writes what leads from rows of a tree to its root (rootsBeside). */
+/**
+ * Encodes an audit bundle's `.proof` file: the tree's size, the leaf indexes of the disclosed rows,
+ * and their Merkle multiproof.
+ */
 export function rowsProof(
   size: number,
   numbers: Uint32Array,
@@ -55,7 +46,10 @@ export function rowsProof(
   return Buffer.concat([new Uint8Array(words.buffer), ...beside]);
 }
 
-/** Before version 3, bundle.json has no field for currency codes, so README.txt ends with them. */
+/**
+ * Returns the lines with currency codes that end an audit bundle's README.txt, because before
+ * version 3 bundle.json has no field for them.
+ */
 export function currencyCodeLines(
   ledgers: readonly { readonly ledger: number; readonly currencyCode?: string | undefined }[],
 ): string {
@@ -65,13 +59,16 @@ export function currencyCodeLines(
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }
 
-/** Reads what `currencyCodeLines` has written, by ledger. */
+/** Parses the currency codes at the end of an audit bundle's README.txt, by ledger. */
 export function currencyCodesIn(readme: string): Map<number, string> {
   const lines = readme.matchAll(/^Ledger (\d+) has the currency code ([A-Z]{3})\.$/gm);
   return new Map(Array.from(lines, ([, ledger, code]) => [Number(ledger), code!]));
 }
 
-/** The manifest lists what goes into a bundle, so that it can vouch for it. */
+/**
+ * Builds the signed list of an audit bundle's files, with their sizes and hashes. It hashes each
+ * file's chunks as they are added, in order, so it holds no file in memory.
+ */
 export class Manifest {
   readonly #files = new Map<string, { readonly hash: Hash; bytes: number }>();
 
@@ -82,7 +79,10 @@ export class Manifest {
     file.bytes += bytes.length;
   }
 
-  /** Returns the signed note. Must be called once. */
+  /**
+   * Returns the manifest as a C2SP signed note. Call it only once, after all chunks have been
+   * added.
+   */
   sign(key: SignerKey): string {
     const files = [...this.#files].sort(([a], [b]) => (a < b ? -1 : 1));
     const lines = files.map(

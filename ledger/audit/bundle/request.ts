@@ -1,39 +1,57 @@
 export type BundleScope =
   | { readonly kind: 'all' | 'trial-balance' | 'consistency' }
   | { readonly kind: 'ledger'; readonly ledger: number }
-  /** An `account` comes with its statement and all postings, a `balance` without. */
+  /**
+   * One account: `account` exports its statement with all postings, and `balance` only its
+   * balances.
+   */
   | { readonly kind: 'account' | 'balance'; readonly account: bigint }
   | { readonly kind: 'transfer'; readonly transfer: bigint };
 
-/** The point is an epoch, or a time in ns since 1970, which stands for the seals around it. */
+/**
+ * One end of an audit bundle's period: an epoch, or a time in ns since 1970, which is resolved to a
+ * nearby epoch.
+ */
 export type BundlePoint = { readonly epoch: number } | { readonly timeNs: bigint };
 
 export interface BundleRequest {
   readonly scope: BundleScope;
-  /** Null is the beginning of the books, or the horizon once records are archived. */
+  /**
+   * Start of the period. Null means the beginning of the books, or the archive horizon if records
+   * have been archived.
+   */
   readonly from: BundlePoint | null;
-  /** Null is the newest epoch that has a checkpoint. */
+  /** End of the period. Null means the newest epoch that has a signed checkpoint. */
   readonly to: BundlePoint | null;
-  /** The auditor has these checkpoints: the bundle proves that its logs go on from them. */
+  /** Signed checkpoints that the auditor has kept. The bundle proves that its logs extend them. */
   readonly since: readonly string[];
-  /** The bundle also has the notes of its transfers. Only a scope with transfers may ask for them. */
+  /**
+   * Whether to include the transfers' notes (remittance data). Allowed only for a scope that
+   * contains transfers.
+   */
   readonly notes?: boolean;
-  /** A backup has given these entries of the scope's transfer, which servers no longer have. */
+  /**
+   * Audit log entries of the requested transfer, taken from a backup because the servers have
+   * archived them.
+   */
   readonly archived?: readonly ArchivedEntry[];
 }
 
 export interface ArchivedEntry {
   readonly unit: number;
   readonly leaf: number;
-  /** The entry is the salt and the record. */
+  /** The audit log entry: salt, then record. */
   readonly entry: Uint8Array;
-  /** The hashes of all leaves in the entry's tile, or none if the tile holds a seal. */
+  /**
+   * The hashes of all leaves in the entry's tile (256 leaves of the Merkle tree). Empty if the tile
+   * contains a seal, because servers keep those tiles.
+   */
   readonly tile: Uint8Array;
 }
 
-/** A part has the next bytes of a file of the bundle. */
+/** The next chunk of one file of an audit bundle that is being streamed. */
 export interface BundlePart {
-  /** The path is relative, with `/` between folder and file. */
+  /** The file's path within the bundle, with `/` as the separator. */
   readonly path: string;
   readonly bytes: Uint8Array;
 }

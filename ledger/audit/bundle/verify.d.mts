@@ -1,6 +1,6 @@
-// Types of verify.mjs, which has none of its own: it runs as it is wherever it is copied to.
+// Types for verify.mjs, which is plain JavaScript so that auditors can run it without a build.
 
-/** A bundle's files. `sizes`: bytes by path. */
+/** Read access to an audit bundle's files. `sizes` maps each path to its size in bytes. */
 export interface BundleFiles {
   readonly sizes: ReadonlyMap<string, number>;
   read(path: string, at: number, length: number): Promise<Uint8Array>;
@@ -11,7 +11,7 @@ export interface Claim {
   readonly subject: string;
   readonly claim: string;
   readonly text: string;
-  /** Why it doesn't hold. */
+  /** The reason code of a failed check. */
   readonly code?: string;
   readonly details?: Readonly<Record<string, unknown>>;
 }
@@ -19,7 +19,7 @@ export interface Claim {
 export interface Verdict {
   readonly verdict: 'VERIFIED' | 'SELF-CONSISTENT' | 'FAILED';
   readonly claims: readonly Claim[];
-  /** The verdict does not vouch for what a warning with the code `unbound` names. */
+  /** Warnings. One with the code `unbound` names something that the verdict does not cover. */
   readonly warnings: readonly Required<Pick<Claim, 'subject' | 'code' | 'text'>>[];
 }
 
@@ -52,14 +52,14 @@ export interface SignedNote {
 
 export function verifyBundle(files: BundleFiles, options?: VerifyOptions): Promise<Verdict>;
 export function openFolder(root: string): Promise<BundleFiles>;
-/** Prints by `print`, or by `refuse` if the arguments are wrong, and gives the exit code. */
+/** Runs the verifier and returns its exit code. Invalid arguments are reported to `refuse`. */
 export function main(
   args: readonly string[],
   print?: (line: string) => void,
   refuse?: (why: string) => void,
 ): Promise<number>;
 
-/** What does not hold; `code` says why. */
+/** A failed check of an audit bundle. `code` is the reason. */
 export class Failure extends Error {
   readonly code: string;
 }
@@ -94,31 +94,34 @@ export interface SignedCheckpoint {
 }
 export function parseCheckpoint(bytes: Uint8Array): SignedCheckpoint;
 export interface Policy {
-  /** Named as their origins. A log that changed its key has several. */
+  /** The logs' public keys, each named after its log. A log that rotated its key has several. */
   readonly logs: readonly NoteKey[];
   readonly witnesses: ReadonlyMap<string, NoteKey>;
 }
 export function parsePolicy(bytes: Uint8Array): Policy;
 export function isQuorum(signers: ReadonlySet<NoteKey>, policy: Policy): boolean;
-/** Gives the names of who cosigned. */
+/** Checks a checkpoint's signature and the policy's quorum, and returns the cosigners' names. */
 export function verifyCheckpoint(checkpoint: SignedCheckpoint, policy: Policy): Promise<string[]>;
-/** Of a seal, in rows; see SealWord in ledger/layout.ts. */
+/** An epoch seal's packed rows: totals, and the open and decided cross-unit transfers. */
 export interface SealContent {
   readonly totals: readonly Uint8Array[];
   readonly opened: readonly Uint8Array[];
   readonly decided: readonly Uint8Array[];
 }
 export function parseContent(bytes: Uint8Array): SealContent;
-/** `slots`: units of 16 bits. Throws a Failure, `uncleared`. */
+/**
+ * Throws `uncleared` unless the money in transit between units equals their open cross-unit
+ * transfers. `slots` maps each hash slot to its unit (u16).
+ */
 export function checkClearing(contents: readonly SealContent[], slots: Uint8Array): void;
-/** Follows the transfers in a bundle. Keys are bytes as Latin-1. */
+/** Works out which transfer notes an audit bundle must contain. Keys are bytes as Latin-1. */
 export class OwedNotes {
-  /** By id and timestamp: the unit that most likely has the note. */
+  /** The required transfer notes by id and timestamp, each with the unit that likely stores it. */
   readonly notes: ReadonlyMap<string, number>;
   /** By unit: the ids of holds that were posted or voided, and are not among the entries. */
   readonly holds: ReadonlyMap<number, ReadonlySet<string>>;
   add(unit: number, entry: Uint8Array): void;
-  /** False if the entry is not that of one of `holds`, from which it is taken otherwise. */
+  /** Removes the pending transfer in `entry` from `holds`. Returns false if it is not listed. */
   addHold(unit: number, entry: Uint8Array): boolean;
 }
 export const IDS_NAMED_MAX: number;
@@ -131,7 +134,10 @@ export class Sha256 {
   update(bytes: Uint8Array): this;
   digest(): Uint8Array;
 }
-/** After a promotion: `lost` is the former cluster's bundle. Both policies are needed. */
+/**
+ * Reports the records lost in a disaster promotion, by comparing the successor cluster's `bundle`
+ * with the predecessor's (`lost`). Needs both clusters' policies.
+ */
 export function verifyDropped(
   bundle: BundleFiles,
   lost: BundleFiles,

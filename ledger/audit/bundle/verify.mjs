@@ -1,13 +1,17 @@
 #!/usr/bin/env node
-// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] --policy FILE [OPTIONS], as OPTIONS lists them below.
-// Needs nothing but Node 18.4 or later, or a browser (see verifyBundle). What the bytes mean: docs/reference/audit-format.md.
+// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] --policy FILE [OPTIONS]. The
+// constant OPTIONS below lists the options. It needs only Node 18.4 or later, or a browser (see
+// verifyBundle). The format is specified in docs/reference/audit-format.md.
 //
-// Exit 0: VERIFIED, by keys from outside the bundle. 3: SELF-CONSISTENT, but only by keys that the bundle names itself.
-// 1: FAILED, each failure with a reason code. 2: the arguments make no sense.
+// Exit 0: VERIFIED, with keys from outside the bundle.
+// Exit 3: SELF-CONSISTENT, but only with keys that the bundle itself names.
+// Exit 1: FAILED. Each failure has a reason code.
+// Exit 2: invalid arguments.
 //
-// All input may be hostile: numbers are parsed before they are used, and any error at all is a failure.
-// The bank has all keys, so a signature alone settles nothing: each claim must lead by hashes to epochs/checkpoint, which
-// the auditor keeps. Older bundles lack some of these links, and each such gap gets a warning with the code `unbound`.
+// All input may be hostile: numbers are parsed before they are used, and any error is a failure.
+// The bank has all keys, so a signature alone proves nothing: each claim must lead by hashes to
+// epochs/checkpoint, which the auditor keeps. Older bundles are missing some of these links, and
+// each gap gets a warning with the code `unbound`.
 
 const REASONS = {
   account_elsewhere: 'an account belongs to another unit',
@@ -81,7 +85,10 @@ const REASONS = {
   witnesses_missing: 'too few of your witnesses have cosigned all logs for your quorum',
 };
 
-/** What does not hold. `where`: the file, account or line; `details` for --explain, such as hashes that differ. */
+/**
+ * A failed check. `where` names the file, account or line. `details`, such as the hashes that
+ * differ, are printed with --explain.
+ */
 export class Failure extends Error {
   constructor(code, where = '', details = {}) {
     super(where === '' ? REASONS[code] : `${REASONS[code]}: ${where}`);
@@ -117,7 +124,7 @@ function join(...parts) {
   return all;
 }
 
-/** Rows of one length. */
+/** Splits `bytes` into rows of `length` bytes. Fails with `file_length` if bytes are left over. */
 function cut(bytes, length, path) {
   must(bytes.length % length === 0, 'file_length', path);
   const count = bytes.length / length;
@@ -137,7 +144,10 @@ function big(bytes, at, words) {
   return value;
 }
 
-/** to += sign * from, in 32-bit words. False: the result does not fit, or would be below 0. */
+/**
+ * Computes `to += sign * from` on little-endian integers of 32-bit words. Returns false on overflow
+ * or a negative result.
+ */
 function addTo(to, at, words, from, fromAt, fromWords, sign) {
   let carry = 0;
   for (let i = 0; i < words; i += 1) {
@@ -170,7 +180,10 @@ function decodeText(bytes) {
   }
 }
 
-/** A text that the auditor has kept: mail and editors may have changed how its lines end, its encoding, and what is around it. */
+/**
+ * Decodes a text file that the auditor has kept, and undoes what mail and editors may have changed:
+ * line endings, encoding and surrounding white space.
+ */
 function keptText(bytes) {
   const wide = { fffe: 'utf-16le', feff: 'utf-16be' }[hex(bytes.subarray(0, 2))];
   const text = wide === undefined ? decodeText(bytes) : new TextDecoder(wide).decode(bytes);
@@ -181,7 +194,10 @@ function keptText(bytes) {
 
 const node = globalThis.process?.versions?.node ? await import('node:crypto') : null;
 
-/** The first 32 bits of the fractional parts of roots of the first primes, worked out in whole numbers. */
+/**
+ * Returns SHA-256's constants: the first 32 fractional bits of the `power`-th roots of the first
+ * `count` primes, computed with integers.
+ */
 function fractionsOfRoots(count, power) {
   const fractions = [];
   for (let n = 2; fractions.length < count; n += 1) {
@@ -197,7 +213,7 @@ function fractionsOfRoots(count, power) {
 }
 const ROUNDS = fractionsOfRoots(64, 3);
 
-/** For where there is no node:crypto. */
+/** SHA-256 in plain JavaScript, for environments without node:crypto. */
 export class Sha256 {
   #state = Int32Array.from(fractionsOfRoots(8, 2));
   #block = new Uint8Array(64);
@@ -270,7 +286,10 @@ const nodeHash = (left, right) => tagged(1, left, right);
 const half = (n) => Math.floor(n / 2);
 const isOdd = (n) => n % 2 === 1;
 
-/** Up from the node `at` of a level that ends with `last`: the root, and that of the tree which ends with this node. */
+/**
+ * Follows a Merkle proof up from node `at` of a level whose last node is `last`. Returns the root
+ * (`whole`), and the root of the tree that ends with this node (`left`).
+ */
 function climb(at, last, hash, proof) {
   let [whole, left] = [hash, hash];
   for (const sibling of proof) {
@@ -305,11 +324,11 @@ export function verifyConsistency(oldSize, newSize, oldRoot, newRoot, proof) {
     must(proof.length === 0, 'proof_length', where);
     return mustEqual(newRoot, oldRoot, 'log_forked', where);
   }
-  // Every log begins with the empty one: a proof of that would say nothing.
+  // Every log extends the empty log, so such a proof would show nothing.
   must(oldSize > 0, 'proof_index', where);
   let [at, last] = [oldSize - 1, newSize - 1];
   while (isOdd(at)) [at, last] = [half(at), half(last)];
-  // Where the old tree is a whole subtree of the new one, the proof leaves its root out.
+  // If the old tree is a complete subtree of the new one, the proof omits its root.
   const [start, ...rest] = at === 0 ? [oldRoot, ...proof] : proof;
   must(start !== undefined, 'proof_length', where);
   const { whole, left } = climb(at, last, start, rest);
@@ -318,8 +337,9 @@ export function verifyConsistency(oldSize, newSize, oldRoot, newRoot, proof) {
 }
 
 /**
- * Root of a tree of `size` leaves of which some are known as rows, by ascending number. `others`: the roots of the largest subtrees
- * without a known one, from left to right.
+ * Returns the root of a tree of `size` leaves from a Merkle multiproof. `rows` are the known
+ * entries, at the ascending leaf indexes `numbers`. `others` are the roots of the largest subtrees
+ * without a known leaf, from left to right.
  */
 export function rootOfSome(size, numbers, rows, others) {
   const isAscending = numbers.every((number, i) => i === 0 || number > numbers[i - 1]);
@@ -340,7 +360,9 @@ export function rootOfSome(size, numbers, rows, others) {
   return root;
 }
 
-/** A log that is hashed leaf by leaf: it keeps the roots of its largest full subtrees. */
+/**
+ * Computes a log's Merkle root leaf by leaf, keeping only the roots of its largest full subtrees.
+ */
 class Log {
   constructor(size, subtrees) {
     must(subtrees.length === size.toString(2).replaceAll('0', '').length, 'proof_length');
@@ -360,7 +382,7 @@ class Log {
   }
 }
 
-/** Rows of one width, in one piece of memory that grows: as many small arrays would take five times as much. */
+/** Fixed-width rows in one growable buffer. Separate small arrays would take 5 times the memory. */
 class Rows {
   length = 0;
   #bytes = new Uint8Array(0);
@@ -369,7 +391,7 @@ class Rows {
     this.width = width;
   }
 
-  /** Good until the next `set`. */
+  /** Returns a view of row `i`, which is valid until the next `set`. */
   get(i) {
     return this.#bytes.subarray(i * this.width, (i + 1) * this.width);
   }
@@ -386,12 +408,15 @@ class Rows {
   }
 }
 
-/** A tree of the same shape whose leaves change: only what stands above them is worked out again. */
+/**
+ * A Merkle tree of RFC 6962's shape whose leaves can change. Only the paths above changed leaves
+ * are rehashed.
+ */
 class ChangingTree {
   #levels;
   #changed = new Set();
 
-  /** `width`: bytes of a node. */
+  /** `width` is the size of a node in bytes, and `parentOf` computes a node from its 2 children. */
   constructor(width, parentOf) {
     Object.assign(this, { width, parentOf });
     this.#levels = [new Rows(width)];
@@ -406,7 +431,7 @@ class ChangingTree {
     return this.#levels[0].length;
   }
 
-  /** Undefined of a tree without leaves. */
+  /** Returns the root, or undefined if the tree has no leaves. */
   root() {
     let level = 0;
     for (; this.#levels[level].length > 1; level += 1) {
@@ -442,7 +467,7 @@ export function parseKey(text) {
   return { name, id, type: bytes[0], publicKey: bytes.subarray(1) };
 }
 
-/** Text and signatures, none of them verified yet. */
+/** Parses a C2SP signed note into its text and signatures, without verifying them. */
 export function parseNote(bytes) {
   const note = decodeText(bytes);
   const end = note.lastIndexOf('\n\n') + 1;
@@ -458,10 +483,13 @@ export function parseNote(bytes) {
   return { text: note.slice(0, end), signatures };
 }
 
-/** The time of a cosignature, in seconds since 1970. */
+/** Returns the time of a cosignature, in seconds since 1970. */
 const secondsOf = (signature) => new DataView(signature.slice(0, 8).buffer).getBigUint64(0);
 
-/** Those of the keys that signed the note. Other signatures say nothing; a wrong one by a known key is a failure. */
+/**
+ * Returns those of `keys` that signed the note. Signatures of unknown keys are ignored, and an
+ * invalid signature of a known key is a failure.
+ */
 export async function signersOf({ text, signatures }, keys) {
   const signers = new Set();
   for (const { name, id, signature } of signatures) {
@@ -490,14 +518,14 @@ export function parseCheckpoint(bytes) {
 
 export function parsePolicy(bytes) {
   const policy = { logs: [], witnesses: new Map(), groups: new Map(), quorum: null };
-  const free = new Set(); // what no group has yet
+  const free = new Set(); // names that are in no group yet
   const isDefined = (name) =>
     name === 'none' || policy.witnesses.has(name) || policy.groups.has(name);
   const keys = new Set();
   const newKey = (text, type) => {
     const key = parseKey(text);
     const known = keys.size;
-    // Whoever had one key under two names would count as two.
+    // One key under two names would count twice towards a quorum.
     must(
       keys.add(hex(key.publicKey)).size > known,
       'policy_form',
@@ -507,7 +535,8 @@ export function parsePolicy(bytes) {
     return key;
   };
   const read = (word, name, [first, ...members]) => {
-    // Behind a key an address may stand. Of two names in a quorum one would count for nothing.
+    // A URL may follow a key. A second name in a quorum line is refused, because it would be
+    // ignored.
     const most = { log: 1, witness: 2, quorum: 0 }[word] ?? Infinity;
     if (members.length + (first === undefined ? 0 : 1) > most) return false;
     if (word === 'log') return policy.logs.push(newKey(name, LOG_KEY));
@@ -536,7 +565,10 @@ export function parsePolicy(bytes) {
   return policy;
 }
 
-/** The checkpoint is signed by its log, and cosigned by as many as the policy asks for. Gives who cosigned, as the policy calls them. */
+/**
+ * Checks that a checkpoint is signed by its log and cosigned by the policy's quorum. Returns the
+ * cosigners' names in the policy.
+ */
 export async function verifyCheckpoint({ origin, note }, policy) {
   const logs = policy.logs.filter(({ name }) => name === origin);
   must(logs.length > 0, 'log_unknown', origin);
@@ -581,7 +613,7 @@ function parseProof(bytes) {
 
 const ENTRY_BYTES = 176;
 const KIND = { transfer: 1, account: 2, remainder: 3, slots: 6, seal: 8, note: 11, erasure: 12 };
-/** Where it stands in an entry. */
+/** Byte offsets of the fields in a log entry (salt and record). */
 const AT = {
   version: 16,
   kind: 17,
@@ -621,10 +653,16 @@ const HOME = 1;
 const FAR = 2;
 const HOLD = 3;
 const RELEASE = 4;
-/** Of each leg: the side that lives in another unit, so that a clearing account stands for it. */
+/**
+ * By row kind (the entry's `leg`): the side whose account is in another unit, and is replaced by a
+ * clearing account.
+ */
 const CLEARED = ['', 'credit', 'debit', 'credit', 'credit', '', 'credit', 'debit'];
 
-/** Which accounts a posting moves, and by what sign its amount goes to what is pending, and to what is posted. */
+/**
+ * Returns the accounts that a posting affects, and the signs (-1, 0 or 1) with which its amount is
+ * added to their pending and posted balances.
+ */
 function effectOf(entry) {
   const [leg, legFlags, flags] = [entry[AT.leg], entry[AT.leg + 1], u16(entry, AT.flags)];
   must(leg < CLEARED.length, 'record_form', `leg ${leg}`);
@@ -632,7 +670,7 @@ function effectOf(entry) {
   const isHeld = leg === HOLD || leg === RELEASE;
   const cleared = isBackwards && isHeld ? 'debit' : CLEARED[leg];
   const clearingId = new Uint8Array(16).fill(255);
-  // Numbered from 1. Nearly always there is only one.
+  // Clearing accounts are numbered from 1. There is nearly always only one.
   clearingId.set([
     1 + (legFlags >> 1),
     0,
@@ -663,10 +701,10 @@ function effectOf(entry) {
 
 const keyOf = (id) => String.fromCharCode(...id);
 const idOf = (state) => big(state, 0, 4);
-/** As Evenkeel prints ids: small ones in decimal, composed ones in hex. */
+/** Formats an id as Evenkeel does: decimal below 2^64, and otherwise hex. */
 const shown = (id) => (id < 2n ** 64n ? `${id}` : `0x${id.toString(16)}`);
 
-/** Accounts by id, each { number, state }, as records create and move them. */
+/** Account states by id, each { number, state }, which are updated by replaying records. */
 class Accounts {
   byId = new Map();
   changed = new Set();
@@ -688,7 +726,7 @@ class Accounts {
     this.add(number, state);
   }
 
-  /** How many of these accounts the posting moved. */
+  /** Applies a posting. Returns how many of its 2 accounts are in this set. */
   post(entry, leaf) {
     const { debit, credit, pending, posted } = effectOf(entry);
     return (
@@ -712,7 +750,10 @@ class Accounts {
   }
 }
 
-/** With its ledger: bundle.json could tell any currency. */
+/**
+ * Names an account together with its ledger number, because the currency in bundle.json is not
+ * proved.
+ */
 const accountText = (state) =>
   `account ${shown(idOf(state))} in ledger ${u32(state, STATE.ledger)}`;
 
@@ -722,7 +763,7 @@ function balancesOf(state) {
   return `${u64(state, STATE.postings)} postings, debits ${debits}, credits ${credits}${pending}`;
 }
 
-// --- what a seal binds: the states of all accounts, and their totals ---
+// --- what a seal commits to: the states of all accounts, and their totals ---
 
 const TOTAL_BYTES = 120; // hash, number of accounts, four sums of 20 bytes
 const GROUP_BYTES = 8 + TOTAL_BYTES; // ledger, code, other unit, its total
@@ -744,12 +785,18 @@ function addTotals(left, right) {
   return total;
 }
 
-/** The trees over accounts that change. */
+/**
+ * Recomputes the Merkle trees whose roots are in a seal: one over all account states, and a sum
+ * tree for each account group.
+ */
 class SealedTrees {
   #accounts = new ChangingTree(32, nodeHash);
   #groups = new Map();
 
-  /** `isWhole`: all accounts are there, so that they have a root. */
+  /**
+   * `isWhole` is true if all of the unit's accounts are present, so that the root over them can be
+   * computed.
+   */
   constructor(isWhole) {
     this.isWhole = isWhole;
   }
@@ -764,7 +811,7 @@ class SealedTrees {
   }
 
   #place(state) {
-    // By (ledger, other unit, code), as the seal has them. No number has room for both.
+    // Sort key (ledger, other unit, code), the seal's order. It needs 64 bits, hence a bigint.
     const key = (BigInt(u32(state, STATE.ledger)) << 32n) | BigInt(u32(state, STATE.code));
     const group = this.#groups.get(key) ?? {
       head: state.slice(16, 24),
@@ -797,10 +844,13 @@ function mustBalance(groups) {
   }
 }
 
-/** As a seal's content has it. */
+/** Returns an account group's totals without the hash, as a seal's content lists them. */
 const withoutHash = (group) => join(group.subarray(0, 8), group.subarray(40));
 
-/** All groups of a unit: they lead to the root in the seal, and are those of its content. */
+/**
+ * Checks that all account groups of a unit hash to the seal's root of totals, match the seal's
+ * content, and balance.
+ */
 function checkTotals(groups, seal, content) {
   const root = rootOfSome(groups.length, [...groups.keys()], groups, []);
   mustEqual(root, seal.totalsRoot, 'totals_root');
@@ -829,7 +879,10 @@ function parseSeal(entry) {
   };
 }
 
-/** What is appended must not pass for a part of the sealed past. Only an import has an older time, and says so. */
+/**
+ * Fails if a record that follows a seal is dated before it. Only an imported transfer may be older
+ * than the seal's time, and even it must follow the seal's last row.
+ */
 function mustFollowSeal(entry, seal) {
   const time = big(entry, AT.time, 2);
   const isImported = (u16(entry, AT.flags) & FLAG.imported) !== 0;
@@ -846,7 +899,10 @@ function mustAscend(earlier, later) {
 const OPEN_BYTES = 184;
 const DECIDED_BYTES = 48;
 
-/** Totals, and what was open between units when the seal was made. */
+/**
+ * Parses a seal's content: the totals by account group, and the open and decided cross-unit
+ * transfers (crossings).
+ */
 export function parseContent(bytes) {
   const openedAt = 48 + u32(bytes, 24) * 96;
   const decidedAt = openedAt + u32(bytes, 28) * OPEN_BYTES;
@@ -873,7 +929,10 @@ function mix(value) {
   return (value ^ (value >>> 16)) >>> 0;
 }
 
-/** Unit of an account; one that is spread over all units is where that on the transfer's other side is. */
+/**
+ * Returns the unit of account `id`. For a spread (sharded) account, returns the unit of the
+ * transfer's `other` account.
+ */
 function unitOf(slots, id, other) {
   const isSpread = (one) => big(one, 8, 2) === 2n ** 64n - 2n;
   const home = isSpread(id) && !isSpread(other) ? other : id;
@@ -881,7 +940,10 @@ function unitOf(slots, id, other) {
   return u16(slots, (mix(u32(home, at + 4) ^ mix(u32(home, at))) >>> 22) * 2);
 }
 
-/** A second part of an account would be on no statement. Spread ones have a part in each unit, and clearing ones are each unit's own. */
+/**
+ * Checks that each account belongs in `unit`, because a duplicate in another unit would be on no
+ * statement. Spread (sharded) and clearing accounts exist in every unit.
+ */
 function mustLiveIn(unit, states, slots) {
   for (const state of states) {
     const isOfAll = big(state, 8, 2) >= 2n ** 64n - 2n;
@@ -890,13 +952,23 @@ function mustLiveIn(unit, states, slots) {
   }
 }
 
-/** Members of chains over units, and what else stands in no balance while it is open. */
+/**
+ * Whether an open cross-unit transfer affects no balance while it is open: a member of a chain
+ * across units, or a transfer without a hold.
+ */
 const isKept = (row) => u16(row, 4) >= 3;
 
-/** All units have it with the timestamp of its first one; the id alone may be used for something else in one of them. */
+/**
+ * Returns the key that identifies a linked transfer in all units: its id and timestamp. The id
+ * alone may be reused in one of the units.
+ */
 const memberOf = (transfer) => `${big(transfer, 0, 4)}/${big(transfer, 120, 2)}`;
 
-/** What a unit that waits will book. `told`: the amount, if another unit was the one to find out. */
+/**
+ * Returns what a unit will add to pending and posted balances once its open cross-unit transfer
+ * `row` completes. `told` is the amount that the deciding unit booked, used if both sides are
+ * balancing.
+ */
 function toBook(row, told) {
   if (row === undefined) return { pending: 0n, posted: 0n };
   const [flags, reserved] = [u16(row, 16 + 118), big(row, 160, 4)];
@@ -908,7 +980,10 @@ function toBook(row, told) {
   return { pending: -reserved, posted: amount === 2n ** 128n - 1n ? reserved : amount };
 }
 
-/** By pair of units, from one to the other: what was sent less what has arrived, pending and posted. `totals`: of all units from 1 on. */
+/**
+ * Money in transit for each ledger and ordered pair of units: sent minus arrived, pending and
+ * posted. `totals` has the sealed totals of all units, from unit 1 on.
+ */
 class Transit {
   pairs = new Map();
 
@@ -936,8 +1011,9 @@ class Transit {
 }
 
 /**
- * What one unit has sent to another, less what has arrived there, is exactly what the open crossings have on their way.
- * `contents`: of the seals of one epoch, of all units from 1 on.
+ * Checks that what each unit has sent to another, minus what has arrived, equals what the open
+ * cross-unit transfers (crossings) have in transit. `contents` has the parsed seal contents of one
+ * epoch, from unit 1 on.
  */
 export function checkClearing(contents, slots) {
   const transit = new Transit(contents.map(({ totals }) => totals));
@@ -962,16 +1038,17 @@ export function checkClearing(contents, slots) {
       const told = decided[far - 1].get(`${unit}/${u64(row, 8)}`);
       const isThere = told !== undefined;
       if (kind === 0) {
-        // Held where it started; once the other unit has booked it, it is pending there too, or posted.
+        // A hold in the originating unit. Once the other unit has booked it, it is pending or
+        // posted there too.
         const pending = isPending && isThere ? 0n : amount;
         const posted = !isPending && isThere ? -amount : 0n;
         if ((flags & FLAG.balancingCredit) === 0) add(ledger, unit, far, -pending, -posted);
         else add(ledger, far, unit, pending, posted);
       } else if (!isKept(row) && !isThere) {
-        // A pending transfer has ended at home, and the other unit has yet to follow.
+        // A pending transfer has ended in the originating unit, but not yet in the other.
         add(ledger, unit, far, big(row, 160, 4), (flags & FLAG.post) === 0 ? 0n : -amount);
       } else if (isKept(row) && isThere) {
-        // Some units have booked it, and some have not: those in which it is open.
+        // Decided, and booked in all units except those in which it is still open.
         const [debit, credit] = [transfer.subarray(16, 32), transfer.subarray(32, 48)];
         const [from, to] = [unitOf(slots, debit, credit), unitOf(slots, credit, debit)];
         const [ours, theirs] = [from, to].map((one) => waiting[one - 1].get(memberOf(transfer)));
@@ -982,7 +1059,7 @@ export function checkClearing(contents, slots) {
       }
     }
   }
-  // Sent, not arrived, and on no list.
+  // Whatever remains was sent, has not arrived, and is not listed as open.
   for (const [pair, [pending, posted]] of transit.rest())
     must(false, 'uncleared', pair, { pending, posted });
 }
@@ -993,7 +1070,7 @@ async function* chunksOf(files, path) {
   const size = files.sizes.get(path);
   must(size !== undefined, 'file_missing', path);
   const length = ENTRY_BYTES * 4096;
-  // So that an empty file too counts as used.
+  // Read even an empty file, so that it counts as used.
   if (size === 0) yield files.read(path, 0, 0);
   for (let at = 0; at < size; at += length) yield files.read(path, at, Math.min(length, size - at));
 }
@@ -1006,16 +1083,21 @@ async function readAll(files, path) {
 
 const TEXT_BYTES_MAX = 2 ** 24;
 
-/** Texts are read before anything vouches for their size. */
+/**
+ * Reads a text file of at most 16 MiB. The limit is needed because texts are read before their size
+ * is authenticated.
+ */
 function readText(files, path) {
   must((files.sizes.get(path) ?? 0) <= TEXT_BYTES_MAX, 'file_huge', path);
   return readAll(files, path);
 }
 
-/** macOS and Windows leave these in a folder that was opened, copied or zipped. */
+/** Matches the files that macOS and Windows leave in a folder that was opened, copied or zipped. */
 const DESKTOP_FILE = /^__MACOSX\/|(^|\/)(\.DS_Store|\._[^/]*|Thumbs\.db|desktop\.ini)$/i;
 
-/** The folder holds exactly the files of its manifest. */
+/**
+ * Checks that the folder contains exactly the manifest's files, with the listed sizes and hashes.
+ */
 async function checkFiles(files, manifest) {
   const listed = new Set(['MANIFEST']);
   for (const line of manifest.text.split('\n').slice(1, -1)) {
@@ -1038,25 +1120,31 @@ async function checkManifest({ cluster }, manifest, policy) {
   must(manifest.text.startsWith(`${name}\n`), 'log_foreign', manifest.text.split('\n', 1)[0]);
   const keys = policy.logs.filter((key) => key.name === name);
   must(keys.length > 0, 'log_unknown', name);
-  // Nothing would vouch for the bytes of further ones.
+  // Further signatures would be bytes that nothing authenticates.
   const isSigned = manifest.signatures.length === 1 && (await signersOf(manifest, keys)).size === 1;
   must(isSigned, 'manifest_signature');
 }
 
-/** A ledger or an id in any other form would match no row, so that nothing of it could be missing. */
+/**
+ * Whether bundle.json's scope is well-formed. A malformed ledger or id would match no row, so an
+ * empty bundle would pass.
+ */
 function isScope({ kind, ledger, account, transfer }) {
   const isId = (id) => typeof id === 'string' && /^\d{1,39}$/.test(id);
   const subjects = [ledger, account, transfer].filter((one) => one !== undefined).length;
   if (subjects > 1) return false;
   if (kind === 'ledger') return ledger >>> 0 === ledger;
-  // A clearing account is another one in each unit.
+  // A clearing account's id denotes a different account in each unit.
   if (kind === 'account' || kind === 'balance')
     return isId(account) && BigInt(account) >> 64n < 2n ** 64n - 1n;
   if (kind === 'transfer') return isId(transfer);
   return subjects === 0 && ['all', 'trial-balance', 'consistency'].includes(kind);
 }
 
-/** What else stood there nobody would have checked, and of a field that is there twice other programs may take the first one. */
+/**
+ * Whether bundle.json has only known fields, each once. An unknown field would go unchecked, and
+ * other programs might read the first of 2 duplicates.
+ */
 function hasOnlyKnownFields(text, info) {
   const { version, cluster, made, fromEpoch, toEpoch } = info;
   const notes = version >= 3 ? info.notes : undefined;
@@ -1072,7 +1160,7 @@ function hasOnlyKnownFields(text, info) {
     Object.values,
   );
   const withoutSpaces = text.replace(/("(?:[^"\\]|\\.)*")|\s+/g, '$1');
-  // In this order: what is nested deeply takes minutes to write.
+  // The order matters: stringifying deeply nested input takes minutes.
   return (
     values.every((value) => typeof value !== 'object') &&
     withoutSpaces.length ===
@@ -1086,16 +1174,17 @@ function parseInfo(bytes) {
   const info = JSON.parse(text);
   const numbers = [info.fromEpoch, info.toEpoch, ...info.units.map(({ unit }) => unit)];
   const areAscending = info.units.every(({ unit }, i) => unit > (info.units[i - 1]?.unit ?? 0));
-  // Without any unit nothing would be left to fail.
+  // A bundle without units would pass vacuously.
   const isSound =
     numbers.every((n) => Number.isSafeInteger(n) && n >= 0) &&
     areAscending &&
     info.units.length > 0 &&
     info.fromEpoch < info.toEpoch &&
     hasOnlyKnownFields(text, info);
-  // 2: a unit has more than one clearing account for another one, which verifiers that know 1 alone take for wrong.
-  // 3: the bundle has the notes of its transfers, in a folder for each of the units in `notes`.
-  // 4: it has all that links it to the older epochs in `since`, and may have notes.
+  // Version 2: a unit has several clearing accounts for one other unit, which version 1 verifiers
+  // reject.
+  // Version 3: the bundle has its transfers' notes, in a folder for each unit in `notes`.
+  // Version 4: the bundle has all links to the older epochs in `since`, and may have notes.
   const ascends = (list) =>
     list?.every((n, i) => Number.isSafeInteger(n) && n > (list[i - 1] ?? 0));
   const hasNotes =
@@ -1110,11 +1199,14 @@ function parseInfo(bytes) {
 
 const FOR_PEOPLE = ['MANIFEST', 'README.txt', 'policy', 'verify.mjs'];
 
-/** Whoever signed the manifest could have put in a statement of his own: it would seem to have been checked too. */
+/**
+ * Fails if a file was not used by any check. Otherwise the manifest's signer could add a statement
+ * that would seem to have been verified.
+ */
 async function checkUsed(files, used, logs) {
   for (const path of files.sizes.keys()) {
     if (used.has(path) || FOR_PEOPLE.includes(path)) continue;
-    // Proofs for those who name an older checkpoint: they must be that at least.
+    // Proofs from older checkpoints that this auditor did not supply must at least be well-formed.
     const [, folder, kind, size] = /^([\w-]+)\/(consistency|epoch)-(\d+)/.exec(path) ?? [];
     const log = logs.get(folder);
     if (log && kind === 'consistency') await log.consistency(parseCount(size));
@@ -1123,14 +1215,20 @@ async function checkUsed(files, used, logs) {
   }
 }
 
-/** The folder of one log: its checkpoint, and proofs that lead to it. */
+/** One log's folder in an audit bundle: its checkpoint, and the proofs that lead to it. */
 class LogFolder {
-  /** For each older epoch that the bundle continues, ascending: { epoch, heads, size, seal }. The seal is null if the folder lacks it. */
+  /**
+   * For each older epoch that the bundle continues, ascending: { epoch, heads, size, seal }. `seal`
+   * is null if it is missing from the folder.
+   */
   older = [];
 
   constructor(files, folder, checkpoint, claims) {
     Object.assign(this, { files, folder, checkpoint, claims });
-    /** The checkpoint of the epochs binds so many leaves. A unit's own may have more, which only the bank's keys vouch for. */
+    /**
+     * Number of leaves that the epochs' checkpoint commits to. A unit's own checkpoint may have
+     * more, which only the bank's keys vouch for.
+     */
     this.bound = checkpoint.size;
   }
 
@@ -1138,13 +1236,19 @@ class LogFolder {
     return this.files.sizes.has(`${this.folder}/${name}`);
   }
 
-  /** Says that a leaf is new since an older checkpoint, if it is. */
+  /**
+   * Returns "`what` after epoch n" for the newest older epoch that ends before `leaf`, or '' if
+   * there is none.
+   */
   after(what, leaf) {
     const older = this.older.findLast(({ size }) => size <= leaf);
     return older === undefined ? '' : `${what} after epoch ${older.epoch}`;
   }
 
-  /** The seals of the older epochs that end at or before `leaf`. Warns of each that is missing. */
+  /**
+   * Returns the older epochs that end before `leaf` and whose seal is in the bundle. Warns about
+   * each missing seal.
+   */
   sealsBefore(leaf) {
     const older = this.older.filter(({ size }) => size <= leaf);
     for (const { epoch } of older.filter(({ seal }) => seal === null)) {
@@ -1162,7 +1266,10 @@ class LogFolder {
     return readText(this.files, `${this.folder}/${name}`);
   }
 
-  /** The entry that is proved by that file; `index`: the leaf that it must be. */
+  /**
+   * Verifies the inclusion proof `name`, and returns its entry. `index`, if given, is the required
+   * leaf index.
+   */
   async entry(name, index) {
     return (await this.proof(name, index)).entry;
   }
@@ -1177,13 +1284,16 @@ class LogFolder {
     return proof;
   }
 
-  /** An epoch's head of this unit is the beginning of the last epoch's. Otherwise the next bundle could drop the rest. */
+  /**
+   * Checks that an epoch's head (size and root) of this unit is a prefix of the last epoch's head.
+   * Otherwise the next bundle could drop the excess.
+   */
   async holdsHead({ size, root }) {
     must(size <= this.bound, 'log_shrank', `from ${size} to ${this.bound} leaves`);
     await this.holds(size, root);
   }
 
-  /** The log, as it was with that size and root, is the beginning of what it is at the checkpoint. */
+  /** Checks that the log with this size and root is a prefix of the log at the checkpoint. */
   async holds(size, root) {
     const now = this.checkpoint;
     const hasProof = size >= now.size || this.has(`consistency-${size}`);
@@ -1195,12 +1305,15 @@ class LogFolder {
   async consistency(size) {
     const name = `consistency-${size}`;
     const lines = decodeText(await this.text(name)).split('\n');
-    // No log is so long that it needs more.
+    // No log is long enough to need more than 64 hashes.
     must(lines.pop() === '' && lines.length <= 64, 'proof_form', name);
     return parseHashes(lines);
   }
 
-  /** Rows of a tree, some or all, and the root that they lead to. */
+  /**
+   * Reads the rows in `name`.bin and their Merkle multiproof, and computes the root. The caller
+   * must compare the root.
+   */
   async rows(name, length) {
     const rows = cut(await this.read(`${name}.bin`), length, name);
     const proof = await this.read(`${name}.proof`);
@@ -1225,7 +1338,7 @@ class LogFolder {
     return accounts;
   }
 
-  /** Contents of seals and slot maps, in the order of their records. */
+  /** Yields the contents of seals and slot maps, in the order of their records. */
   async *contents() {
     const path = `${this.folder}/contents.bin`;
     for (let at = 0; at < (this.files.sizes.get(path) ?? 0); ) {
@@ -1236,7 +1349,7 @@ class LogFolder {
     }
   }
 
-  /** Behind the last one that was asked for. */
+  /** Checks that contents.bin has nothing after the last content that was read. */
   async endOfContents(contents) {
     must((await contents.next()).done, 'file_length', `${this.folder}/contents.bin`);
   }
@@ -1244,13 +1357,19 @@ class LogFolder {
 
 // --- scopes ---
 
-/** Works out from a unit's records what its accounts were at the later seal, and holds it against what was sealed. */
+/**
+ * Replays a unit's records from the earlier seal, and compares the resulting account states with
+ * those in the later seal.
+ */
 class Replay {
   postings = 0;
   place = -1n;
   #trees = new SealedTrees(true);
 
-  /** `stops`: the older seals within the period, ascending, each with the accounts that it has in the scope. */
+  /**
+   * `stops` has the auditor's older seals within the period, ascending, each with its states of the
+   * accounts in scope.
+   */
   constructor(log, isWhole, { from, to, sealFrom, sealTo, slots, stops }, before, sealed) {
     Object.assign(this, { log, isWhole, from, to, sealTo, slots, accounts: before, sealed });
     this.stops = [...stops];
@@ -1284,14 +1403,16 @@ class Replay {
     if (this.isWhole) mustEqual(hashed.root(), this.to.root, 'log_root');
     while (this.stops.length > 0) this.#passStop();
     this.#compare();
-    // A unit that missed epochs has one seal for both ends, and no records between.
+    // A unit that skipped epochs has one seal for both ends of the period, and no records between
+    // them.
     if (this.isWhole && this.content === undefined) await this.#checkContent(this.sealTo);
     if (this.isWhole) await this.log.endOfContents(this.contents);
   }
 
   /**
-   * Of a part of a log. Chains tell the order of each account's postings alone, and not which account's came first. Of one time are a
-   * transfer, what was given back, and the accounts that were created next.
+   * Checks the order of records in a partial log, where hash chains fix only the order within each
+   * account. Records are sorted by time, then by `rank`: a transfer, its released remainder, and
+   * the accounts created next.
    */
   #mustFollow(entry, rank) {
     if (this.isWhole) return;
@@ -1328,7 +1449,10 @@ class Replay {
     }
   }
 
-  /** Only the later seal vouches for a part of a log, and the bank could have made that one for other postings. */
+  /**
+   * Checks that the replayed states match the next older seal. In a partial log only the later seal
+   * vouches for the postings, and the bank could have made that seal for different ones.
+   */
   #passStop() {
     const { seal, accounts } = this.stops.shift();
     for (const [key, { state }] of accounts.byId) {
@@ -1382,7 +1506,10 @@ class Replay {
   }
 }
 
-/** All accounts of the ledger are there: their totals are those sealed, and the groups beside them are of other ledgers. Gives the totals. */
+/**
+ * Checks that no account of the ledger is missing: their totals match the sealed ones, and the
+ * neighbouring groups belong to other ledgers. Returns the totals.
+ */
 async function checkLedger(log, ledger, accounts, seal, name = 'totals') {
   const { size, numbers, rows, root } = await log.rows(name, GROUP_BYTES);
   mustEqual(root, seal.totalsRoot, 'totals_root');
@@ -1398,7 +1525,7 @@ async function checkLedger(log, ledger, accounts, seal, name = 'totals') {
   return sealed.map(withoutHash);
 }
 
-/** ns since 1970, as people read it. */
+/** Formats ns since 1970 as an ISO 8601 time. */
 const timeText = (ns) => new Date(Number(ns / 1_000_000n)).toISOString();
 
 function periodText({ sealFrom, sealTo }) {
@@ -1406,11 +1533,14 @@ function periodText({ sealFrom, sealTo }) {
   return `${since} until ${timeText(sealTo.timestamp)}`;
 }
 
-/** The seals of the period follow those of older epochs. Gives the stops that a replay of a part of the log must pass. */
+/**
+ * Checks that the period's seals follow those of the auditor's older epochs. Returns the older
+ * seals, with their account states, that the replay of a partial log must match.
+ */
 async function checkOlderSeals(log, { kind, ledger }, { from, to, sealFrom, sealTo }) {
   mustAscend(sealFrom, sealTo);
   const stops = [];
-  // All records of a period include its seals, which the replay checks.
+  // A bundle of all books contains the period's seals, which the replay checks.
   for (const { epoch, size, seal } of log.sealsBefore(
     kind === 'all' ? from.size - 1 : to.size - 1,
   )) {
@@ -1423,13 +1553,19 @@ async function checkOlderSeals(log, { kind, ledger }, { from, to, sealFrom, seal
   return stops;
 }
 
-/** A proof of one account can't show that the unit has no other with its id, but their numbers would differ. */
+/**
+ * Formats an account's number within its unit. A proof of one account can't exclude a second
+ * account with the same id, but their numbers would differ.
+ */
 function numberText(log, { number }) {
   const older = log.older.findLast(({ seal }) => seal !== null && number >= seal.accountCount);
   return `number ${number} in its unit${older ? `, opened after epoch ${older.epoch}` : ''}`;
 }
 
-/** One unit between its seals. Gives what was found, in words, and the content of the later seal; of a ledger its totals there. */
+/**
+ * Checks one unit between the period's seals. Returns a summary text and, for all books or a trial
+ * balance, the later seal's content; for a ledger, its totals.
+ */
 async function checkUnit(log, { kind, ledger, account }, range) {
   const { sealFrom, sealTo } = range;
   if (kind === 'trial-balance') {
@@ -1476,7 +1612,9 @@ async function checkUnit(log, { kind, ledger, account }, range) {
   return [`${found}; debits are credits`, replay.content];
 }
 
-/** Where each unit's log stood at an epoch, from unit 1 on. */
+/**
+ * Returns each unit's log size and root at an epoch, from unit 1 on, as proved by the file `name`.
+ */
 async function readCut(epochs, name, epoch) {
   const entry = await epochs.entry(name, epoch - 1);
   const isEntry =
@@ -1488,7 +1626,11 @@ async function readCut(epochs, name, epoch) {
   }));
 }
 
-/** The seal is the last leaf of the log as it was at that epoch, and that log is the beginning of the checkpoint's. `time`: as bundle.json has it, or null. */
+/**
+ * Returns a unit's seal of `epoch`, or null if `size` is 0. Checks that it is the last leaf of the
+ * log of that size and root, which must be a prefix of the checkpoint's. `time` is the seal's time
+ * in bundle.json, or null to skip that check.
+ */
 async function readSeal(log, name, { size, root }, epoch, time) {
   if (size === 0) {
     must(time === '0', 'seal_order', name);
@@ -1509,7 +1651,10 @@ class Claims {
     this.warnings.push({ subject, code, text });
   }
 
-  /** `work` gives what was found, in words, and a value for later claims. Undefined: it failed, in whatever way. */
+  /**
+   * Runs `work`, which returns [summary text, value for later checks], and records whether the
+   * claim holds. Returns the value (true if there is none), or undefined if `work` threw.
+   */
   async check(subject, claim, work) {
     try {
       const [text, value] = await work();
@@ -1532,14 +1677,20 @@ class Claims {
   }
 }
 
-/** A ledger's bundle has no list of open crossings to hold that against: it only tells. */
+/**
+ * Describes a ledger's money in transit between units. It is only reported, because a ledger's
+ * bundle has no list of open cross-unit transfers to check it against.
+ */
 function transitText(rest) {
   if (rest.length === 0) return 'all that was sent has arrived';
   const pairs = rest.map(([pair, [pending, posted]]) => `${pair}: ${posted}, pending ${pending}`);
   return `sent less arrived, which only a bundle of all books explains: ${pairs.join('; ')}`;
 }
 
-/** Which unit owns each slot: all of them say the same. */
+/**
+ * Reads the slot map, which assigns accounts to units, and checks that all units have logged the
+ * same one.
+ */
 async function readSlots(logs, units) {
   const slots = await logs.get('unit-1').read('slots.bin');
   for (const { unit } of units) {
@@ -1578,7 +1729,7 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
       for (const older of log.older) if (older.size === from.size) older.seal = sealFrom;
       const stops = await checkOlderSeals(log, scope, range);
       const [text, found] = await checkUnit(log, scope, { ...range, stops });
-      // The bank chooses a seal's time, so a new seal could look like the one that the auditor knows.
+      // The bank chooses a seal's time, so a new seal could look like one that the auditor knows.
       return [
         text + log.after('; begins', from.size - 1) + log.after('; sealed', to.size - 1),
         found,
@@ -1607,7 +1758,7 @@ function transferText(entry) {
     [0, 'moves'],
   ].find(([flag]) => flag === 0 || (flags & flag) !== 0);
   const where = `in ledger ${u32(entry, AT.ledger)}`;
-  // Whoever imports a transfer says when it was.
+  // The importer of a transfer chooses its time.
   const booked = (flags & FLAG.imported) === 0 ? 'booked' : 'imported, with the time';
   const marks = [
     [FLAG.noted, ', noted'],
@@ -1621,7 +1772,7 @@ function transferText(entry) {
 
 async function checkTransfer(log, id) {
   const { entry, index } = await log.proof('transfer-0');
-  // A hold alone may have come to nothing.
+  // A reservation alone does not prove that the transfer was booked.
   const isIt =
     entry.length === ENTRY_BYTES &&
     kindOf(entry) === KIND.transfer &&
@@ -1635,7 +1786,7 @@ async function checkTransfer(log, id) {
 
 // --- ids that are used twice ---
 
-/** One pass over the records sorts about so many hashes, of 8 bytes each. */
+/** Approximate number of 8-byte hashes that one pass over the records sorts. */
 const HASHES_AT_ONCE = 2 ** 24;
 export const IDS_NAMED_MAX = 1_000;
 
@@ -1645,11 +1796,12 @@ async function eachRecord(log, look) {
 }
 
 /**
- * Yields [key, places] for each key that occurs more than once, or as often as `isWanted` says. `eachKey(look)` calls `look(bytes, place)` for at most about `count`
- * keys, and is called once or twice for each pass.
+ * Finds duplicate keys in bounded memory. Yields [key, places] for each key whose count satisfies
+ * `isWanted` (by default, more than 1). `eachKey(look)` must call `look(bytes, place)` for each of
+ * at most about `count` keys, and is called once or twice per pass.
  */
 export async function* repeatedKeys(count, eachKey, isWanted = (times) => times > 1) {
-  // The bank must not know which keys have the same hash.
+  // Random seeds, so that the bank can't choose keys whose hashes collide.
   const seeds = [0, 1].map(() => Math.floor(Math.random() * 2 ** 32));
   const passes = Math.ceil(count / HASHES_AT_ONCE);
   const eachHash = (pass, look) =>
@@ -1682,9 +1834,12 @@ export async function* repeatedKeys(count, eachKey, isWanted = (times) => times 
   }
 }
 
-/** Gives [id, folder] of each far leg whose id, accounts and amount no home leg has. Honest ones were under way at an end of the period. */
+/**
+ * Returns [id, folder] for each credit leg of a cross-unit transfer that has no debit leg with the
+ * same id, accounts and amount. In honest books, these were in flight at one end of the period.
+ */
 async function loneFarLegs(logs, count) {
-  // A far leg counts double, so that only one of each makes three.
+  // A credit (far) leg counts twice, so that only one leg of each kind gives a count of 3.
   const eachLeg = async (look) => {
     for (const log of logs)
       await eachRecord(log, (entry) => {
@@ -1701,12 +1856,17 @@ async function loneFarLegs(logs, count) {
   return legs;
 }
 
-/** Units that share no account each book a transfer whose id a program has reused. Within one unit no honest server does. */
+/**
+ * Checks for reused transfer ids. A duplicate within one unit is a failure. Across units it is a
+ * warning, because a client that reuses an id for accounts in different units gets both transfers
+ * booked.
+ */
 async function checkIds(claims, logs) {
   const sizes = logs.map(({ files, folder }) => files.sizes.get(`${folder}/records.bin`));
   const count = sizes.reduce((sum, size) => sum + size) / ENTRY_BYTES;
   const lone = logs.length > 1 ? await loneFarLegs(logs, count) : [];
-  // A transfer between units counts where its debit account is, if the records have that leg.
+  // A cross-unit transfer is counted in the unit of its debit account, if the records have that
+  // leg.
   const eachKey = async (look) => {
     for (const [id, folder] of lone) look(id, { folder, isFar: true });
     for (const log of logs)
@@ -1722,7 +1882,7 @@ async function checkIds(claims, logs) {
   for await (const [key, places] of repeatedKeys(count, eachKey)) {
     const isNote = key.length > 16;
     const folders = places.map(({ folder }) => folder);
-    // A unit does not look at the id of a post or void whose far leg it books.
+    // A unit does not check the id of a post or void whose credit (far) leg it books.
     const homes = folders.filter((_, i) => !places[i].isFar);
     must(isNote || new Set(homes).size === homes.length, 'transfer_twice', idText(key));
     repeated += 1;
@@ -1743,13 +1903,16 @@ async function checkIds(claims, logs) {
 
 // --- the notes of transfers, in bundles from version 3 on ---
 
-/** Where it stands in the entry of a note, or of an erasure. */
+/** Byte offsets in the log entry of a transfer note or of an erasure. */
 const NOTE = { timestamp: 48, valueDay: 60, reason: 60, length: 64, hash: 68 };
 const NOTE_ROW_BYTES = 8 + ENTRY_BYTES; // leaf index, entry
 const NONCE_BYTES = 16;
 
 const idKey = (entry, at = AT.id) => keyOf(entry.subarray(at, at + 16));
-/** A note belongs to the transfer with its id and timestamp. */
+/**
+ * Returns the key that ties a transfer note to its transfer: the id, and the timestamp at offset
+ * `at`.
+ */
 const noteKey = (entry, at) => idKey(entry) + keyOf(entry.subarray(at, at + 8));
 const idText = (key) =>
   `transfer ${shown(
@@ -1760,15 +1923,24 @@ const idText = (key) =>
     ),
   )}`;
 
-/** Follows the transfers in a bundle, and knows which notes it owes for them. */
+/**
+ * Works out, from the transfers in an audit bundle, which transfer notes the bundle must contain.
+ */
 export class OwedNotes {
-  /** By id and timestamp: the unit that most likely has the note. */
+  /**
+   * The transfer notes that are required, by id and timestamp, each with the unit that most likely
+   * stores it.
+   */
   notes = new Map();
-  /** By unit: the ids of older holds. A post or void without a note shows that of its hold, so only the hold's record tells whether one is owed. */
+  /**
+   * By unit: ids of pending transfers (holds) whose records are still needed. A post or void
+   * without a note inherits its hold's note, so only the hold's record shows whether a note is
+   * required.
+   */
   holds = new Map();
   #pending = new Set();
 
-  /** Takes the entries of a unit in the order of its log. */
+  /** Processes one entry of a unit. Entries must be added in log order. */
   add(unit, entry) {
     if (entry[AT.kind] !== KIND.transfer) return;
     const [leg, flags] = [entry[AT.leg], u16(entry, AT.flags)];
@@ -1782,7 +1954,10 @@ export class OwedNotes {
     this.holds.set(unit, (this.holds.get(unit) ?? new Set()).add(hold));
   }
 
-  /** False: the entry is not that of a hold in `holds`. */
+  /**
+   * Supplies the record of a pending transfer that `holds` lists. Returns false if the entry is not
+   * such a record.
+   */
   addHold(unit, entry) {
     const isHold =
       entry[AT.kind] === KIND.transfer &&
@@ -1800,7 +1975,10 @@ export class OwedNotes {
   }
 }
 
-/** The entries of a folder of notes, which lead to its checkpoint, each with its leaf. */
+/**
+ * Verifies the entries in a folder of transfer notes against its checkpoint. Returns a map from
+ * entry to leaf index.
+ */
 async function provedEntries(log) {
   const rows = cut(await log.read('entries.bin'), NOTE_ROW_BYTES, 'entries.bin');
   const entries = rows.map((row) => row.subarray(8));
@@ -1811,7 +1989,10 @@ async function provedEntries(log) {
   return new Map(entries.map((entry, i) => [entry, leaves[i]]));
 }
 
-/** Yields each note among the entries with its content, which is null if the note is erased. */
+/**
+ * Yields each transfer note among the entries with its verified content, which is null if the note
+ * is erased.
+ */
 function* notesAmong(entries, contents) {
   const erased = new Set();
   let at = 0;
@@ -1819,7 +2000,7 @@ function* notesAmong(entries, contents) {
     const [kind, key] = [kindOf(entry), noteKey(entry, NOTE.timestamp)];
     if (kind === KIND.transfer) continue;
     if (kind !== KIND.note) {
-      // The other reason is that no transfer was booked with the note.
+      // The other reason for an erasure is that the note's transfer was not booked.
       const isAsked = kind === KIND.erasure && u32(entry, NOTE.reason) === 0;
       must(isAsked && erased.delete(key), 'record_foreign', `kind ${kind} among notes`);
       continue;
@@ -1842,7 +2023,9 @@ function* notesAmong(entries, contents) {
   for (const key of erased) must(false, 'note_not_erased', idText(key));
 }
 
-/** The fields of a protobuf message that has only texts and messages, as [number, bytes]. */
+/**
+ * Parses a protobuf message that has only length-delimited fields into [field number, bytes] pairs.
+ */
 function fieldsOf(bytes) {
   const fields = [];
   for (let at = 0; at < bytes.length; ) {
@@ -1870,12 +2053,22 @@ function noteText({ key, entry, content }) {
   return `note of ${idText(key)}: ${parts.join(', ')}`;
 }
 
-/** A note is logged with its transfer, and a hold before its post. What a bank appends later must not stand in for them. */
+/**
+ * Tracks by which of the auditor's older epochs each transfer note or hold must have been logged. A
+ * note is logged with its transfer, and a hold before its post, so a record that the bank appends
+ * later must not pass for them.
+ */
 class Deadlines {
-  /** By the key of a note, or by a hold's id and unit: the first older epoch that is known to cover it. */
+  /**
+   * By a note's key, or by a hold's id and unit: the earliest older epoch that must contain the
+   * record.
+   */
   #epochs = new Map();
 
-  /** `leaf` is undefined in a part of a log, where times tell which seal follows a record. */
+  /**
+   * Sets the deadline of `key` to the first older epoch that covers the transfer `entry`. In a
+   * partial log `leaf` is undefined, and timestamps are compared instead.
+   */
   add(log, key, entry, leaf) {
     const older = log.older.find(({ size, seal }) =>
       leaf === undefined ? seal !== null && big(entry, AT.time, 2) <= seal.lastRow : leaf < size,
@@ -1892,7 +2085,10 @@ class Deadlines {
   }
 }
 
-/** The transfers in the bundle have been proved by now. `noteLogs`: the folders of notes, by unit. */
+/**
+ * Checks that the bundle has exactly the notes of its transfers, which must already be verified.
+ * `noteLogs` has the folders of notes, by unit.
+ */
 async function checkNotes(logs, noteLogs, { scope, units, fromEpoch, toEpoch }) {
   const [owed, deadlines] = [new OwedNotes(), new Deadlines()];
   const epochs = logs.get('epochs');
@@ -1967,7 +2163,7 @@ function lastHeads(logs) {
   return readCut(logs.get('epochs'), `epoch-${size}`, size);
 }
 
-/** Pairs the folder of each unit in the bundle with its head. */
+/** Pairs each unit's folder in the bundle with that unit's log size and root in `heads`. */
 function withHeads(logs, heads) {
   const units = [...logs.values()].filter(({ folder }) => folder !== 'epochs');
   return units.map((log) => {
@@ -1981,8 +2177,9 @@ const absentUnits = (logs, heads) =>
   heads.map((_, i) => `unit-${i + 1}`).filter((folder) => !logs.has(folder));
 
 /**
- * Each unit's log, as the last epoch has it, is the beginning of what it is now. Without that the units could have been
- * written anew behind an epochs' log that only grows. `areAll`: a unit that the bundle leaves out could have been.
+ * Checks that each unit's log extends its head in the last epoch. Otherwise the units' logs could
+ * be rewritten while the log of epochs only grows. With `areAll`, a unit that is missing from the
+ * bundle is a failure.
  */
 async function checkBound(logs, areAll) {
   const heads = await lastHeads(logs);
@@ -1997,7 +2194,10 @@ async function checkBound(logs, areAll) {
   return [`the first ${size} epochs bind what the units' logs begin with: ${sizes.join(', ')}`];
 }
 
-/** The last epoch binds all that an older one did, so that its checkpoint can take the older one's place. */
+/**
+ * Checks that the last epoch extends all that the older `epoch` committed to, so that the auditor
+ * can replace the old checkpoint by the new one.
+ */
 async function linkOlder(logs, epoch) {
   const epochs = logs.get('epochs');
   const heads = await readCut(epochs, `epoch-${epoch}`, epoch);
@@ -2018,7 +2218,11 @@ async function linkOlder(logs, epoch) {
   epochs.claims.warn('older checkpoint', 'unbound', text);
 }
 
-/** A cluster that was restored from a backup goes on with the former one's logs, under other names. `former`: the policy of that one. */
+/**
+ * Checks that the bundle extends a checkpoint that the auditor kept. A cluster restored from a
+ * backup continues its predecessor's logs under new names, and `former` is the predecessor's
+ * policy.
+ */
 async function checkSince(logs, bytes, former) {
   const checkpoint = parseCheckpoint(utf8.encode(keptText(bytes)));
   const { origin, size, root } = checkpoint;
@@ -2040,7 +2244,7 @@ async function checkSince(logs, bytes, former) {
 
 const clusterOf = (origin) => /^evenkeel\/([^/]+)\//.exec(origin)?.[1];
 
-/** The auditor's list of witnesses, which has the form of a policy. */
+/** Parses the auditor's list of external witnesses, which has the syntax of a policy. */
 function parseWitnesses(bytes) {
   const list = parsePolicy(bytes);
   must(list.quorum !== 'none', 'policy_form', 'a list of witnesses needs a quorum');
@@ -2049,7 +2253,10 @@ function parseWitnesses(bytes) {
   return list;
 }
 
-/** The checkpoints in a witness's file by origin, each with its proofs, and with the time at which each of `keys` cosigned it. */
+/**
+ * Parses a witness's file into its checkpoints by origin, each with its consistency proofs and the
+ * time at which each of `keys` cosigned it.
+ */
 async function readWitnessed(bytes, keys) {
   const { version, logs } = JSON.parse(keptText(bytes));
   must(version === 1, 'malformed', "the witness's file is for a newer verifier");
@@ -2079,8 +2286,9 @@ function mustExtend(seen, { size, root }, file = 'the file') {
 }
 
 /**
- * To a witness a successor's log is a new one, which may begin with anything. A witness cosigns only the newest checkpoint that
- * it knows, so a former one that it has cosigned again after the successor's is all that it ever saw of that log.
+ * Whether the successor cluster's log `seen` extends all that the witnesses saw of the
+ * predecessor's log `former`. A witness cosigns only the newest checkpoint that it knows, so
+ * `former` must have been cosigned no earlier than `seen`.
  */
 function continues(seen, former, keys) {
   if (former === undefined) return false;
@@ -2094,8 +2302,9 @@ function continues(seen, former, keys) {
 }
 
 /**
- * A quorum of the auditor's witnesses has cosigned logs that begin with all that the bundle's checkpoint binds. The log of epochs
- * alone is not enough: a witness does not read its entries, so two of them could name different pasts of a unit.
+ * Checks that a quorum of the auditor's witnesses has cosigned logs that extend the bundle's log of
+ * epochs and every unit's head. The epochs alone would not do: a witness does not read their
+ * entries, so 2 entries could name different histories of a unit.
  */
 async function checkWitnesses(
   claims,
@@ -2148,9 +2357,16 @@ async function checkWitnesses(
 // --- a whole bundle ---
 
 /**
- * `policy`: bytes of a policy from outside the bundle, without which nothing says whose books these are. `since`: older
- * checkpoints, bytes. `formerPolicy`: that of the cluster from whose backup this one was restored. `explain`: go on after a changed file, to tell what it changes.
- * `strict`: fail if anything is unbound. `witnesses`: the auditor's list, and `witnessed` their files, all bytes. `acceptLost`: ids of former clusters.
+ * Verifies an audit bundle, and returns { verdict, claims, warnings }. Options, with files as
+ * bytes:
+ * - `policy`: the bank's keys, from outside the bundle. Without it, the best verdict is
+ *   SELF-CONSISTENT.
+ * - `since`: older checkpoints that the bundle must extend.
+ * - `formerPolicy`: the policy of the cluster from whose backup this cluster was restored.
+ * - `explain`: continue after a changed file, to show what it changes.
+ * - `strict`: fail on any `unbound` warning.
+ * - `witnesses`, `witnessed`: the auditor's list of witnesses, and their files.
+ * - `acceptLost`: ids of predecessor clusters whose lost records are accepted.
  */
 export async function verifyBundle(bundle, options = {}) {
   const { policy, formerPolicy, since = [], explain = false, strict = false } = options;
@@ -2206,7 +2422,7 @@ export async function verifyBundle(bundle, options = {}) {
     });
   const logs = new Map();
   const inScope = info.units.map(({ unit }) => `unit-${unit}`);
-  // From version 4 on the other units have folders too, which link their heads.
+  // From version 4 on, units outside the scope have folders too, which link their heads.
   const paths = info.version >= 4 ? [...files.sizes.keys()] : [];
   const linked = paths.flatMap((path) => /^unit-[1-9]\d*(?=\/checkpoint$)/.exec(path) ?? []);
   for (const folder of new Set(['epochs', ...inScope, ...linked])) {
@@ -2218,7 +2434,7 @@ export async function verifyBundle(bundle, options = {}) {
   const { kind, transfer } = info.scope;
   const hasPeriod = kind !== 'transfer' && kind !== 'consistency';
   await claims.check('epochs', 'units', async () => {
-    // These have no seals that would tell another one.
+    // Scopes without a period have no seals that could prove other epochs or times.
     const isWhole = info.fromEpoch === 0 && info.toEpoch === size;
     const isTimeless = info.units.every((unit) => unit.fromTime === '0' && unit.toTime === '0');
     must(hasPeriod || (isWhole && isTimeless), 'bundle_form', 'a period that nothing proves');
@@ -2267,7 +2483,10 @@ export async function verifyBundle(bundle, options = {}) {
   return end();
 }
 
-/** What one unit of the former cluster had beyond the records that its successor has too. */
+/**
+ * Counts the records of one unit that the predecessor cluster (`lost`) has and its successor
+ * (`bundle`) does not.
+ */
 async function droppedOf(bundle, lost, folder, explain) {
   const [frontier, path] = [`${folder}/frontier.bin`, `${folder}/records.bin`];
   mustEqual(await readAll(bundle, frontier), await readAll(lost, frontier), 'log_forked', folder);
@@ -2294,8 +2513,9 @@ async function droppedOf(bundle, lost, folder, explain) {
 }
 
 /**
- * After a promotion. `bundle` is the successor's and `lost` the former cluster's, which is checked under `formerPolicy` with the
- * older checkpoints that are its own. Tells for each unit where the two logs part.
+ * Verifies 2 bundles after a disaster promotion, and reports for each unit where the logs diverge.
+ * `bundle` is the successor cluster's. `lost` is the predecessor's, and is checked with
+ * `formerPolicy` and its own checkpoints among `since`.
  */
 export async function verifyDropped(bundle, lost, options) {
   const { formerPolicy, since = [], explain = false, strict } = options;
@@ -2327,7 +2547,8 @@ export async function verifyDropped(bundle, lost, options) {
       ];
       const isAlike = a.fromEpoch === b.fromEpoch && a.units.length === b.units.length;
       must(isAlike && a.scope.kind === 'all' && b.scope.kind === 'all', 'dropped_unproved');
-      // The auditor's checkpoint is linked only to this one, so a record between the two ends could be dropped unseen.
+      // The auditor's checkpoint is linked only to this checkpoint, so records after `toEpoch`
+      // could be dropped unnoticed.
       const { size } = parseCheckpoint(await readText(lost, 'epochs/checkpoint'));
       must(
         b.toEpoch === size,
@@ -2357,11 +2578,14 @@ export async function verifyDropped(bundle, lost, options) {
 
 // --- the command ---
 
-/** A folder as `files`. What is no plain file gets a size that no file has. */
+/**
+ * Opens a folder as the `files` that `verifyBundle` takes. Anything except a regular file gets the
+ * size -1, which no manifest can match.
+ */
 export async function openFolder(root) {
   const { readdir, open, lstat } = await import('node:fs/promises');
   const sizes = new Map();
-  // Not found is what has a name that is no text.
+  // `lstat` fails for a name that is not valid UTF-8.
   const sizeOf = (path) =>
     lstat(`${root}/${path}`).then(
       ({ size }) => size,
@@ -2369,7 +2593,7 @@ export async function openFolder(root) {
     );
   const list = async (folder) => {
     const items = await readdir(`${root}/${folder}`, { withFileTypes: true });
-    // Its name could say anything, and no manifest lists it.
+    // An empty folder's name could say anything, and no manifest lists it.
     if (items.length === 0 && folder !== '') sizes.set(folder, -1);
     for (const item of items) {
       const path = `${folder}${item.name}`;
@@ -2390,7 +2614,10 @@ export async function openFolder(root) {
   return { sizes, read };
 }
 
-/** Whoever made a bundle could have put any keys into it. */
+/**
+ * Throws if `file` is inside the bundle's folder, because the bundle's maker could have put any
+ * keys there.
+ */
 async function mustLieOutside(folder, file) {
   const { realpath } = await import('node:fs/promises');
   const { relative, isAbsolute } = await import('node:path');
@@ -2401,7 +2628,7 @@ async function mustLieOutside(folder, file) {
   );
 }
 
-/** Some of Node's errors name no file. */
+/** Reads a file. Adds its name to Node's EISDIR error, which has none. */
 async function readFile(file) {
   const fs = await import('node:fs/promises');
   return fs.readFile(file).catch((error) => {
@@ -2409,7 +2636,10 @@ async function readFile(file) {
   });
 }
 
-/** A policy, which is not that of some other bundle: the same people may have made both. */
+/**
+ * Reads and validates a policy file. Refuses one inside any bundle, because the same people may
+ * have made both bundles.
+ */
 async function readPolicy(file, parse = parsePolicy) {
   const { realpath, stat } = await import('node:fs/promises');
   const { dirname, join: pathOf } = await import('node:path');
@@ -2429,7 +2659,10 @@ async function readPolicy(file, parse = parsePolicy) {
   return bytes;
 }
 
-/** An older checkpoint that makes sense by itself: what is wrong with the auditor's own copy says nothing of the bank. */
+/**
+ * Reads an older checkpoint and validates it on its own, so that a fault in the auditor's copy is
+ * not blamed on the bank.
+ */
 async function readSince(file, { policy, formerPolicy }) {
   const bytes = await readFile(file);
   try {
@@ -2474,7 +2707,7 @@ async function parseArguments(args) {
     else if (args[i] === '--since') options.since.push(next());
     else if (args[i] === '--dropped') options.dropped = next();
     else if (!args[i].startsWith('-')) {
-      // It would seem to have been checked too.
+      // A second folder would seem to have been checked too.
       if (options.folder !== undefined) throw new Error(`${args[i]}: one folder at a time`);
       options.folder = args[i];
     } else throw new Error(`${args[i]} is not an option; the options are ${OPTIONS}`);
@@ -2496,13 +2729,13 @@ async function parseArguments(args) {
   return { ...options, since, files: await openFolder(options.folder) };
 }
 
-/** Prints what holds and what does not. Gives the exit code. */
+/** Runs the command: prints the result of each check, and returns the exit code. */
 export async function main(
   args,
   printLine = console.log,
   refuse = (why) => console.error(`verify: ${why}`),
 ) {
-  // A hostile bundle must not write to a terminal what the terminal would obey, nor lines of its own.
+  // A hostile bundle must not be able to print terminal control sequences or lines of its own.
   const print = (line) => printLine(line.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?'));
   let options;
   try {
@@ -2535,7 +2768,10 @@ export async function main(
   return { VERIFIED: 0, FAILED: 1, 'SELF-CONSISTENT': 3 }[verdict];
 }
 
-/** Run, not imported, under whatever name it was saved: a program that then did nothing would seem to find nothing wrong. */
+/**
+ * Whether this file is being run rather than imported. It must work under any file name, because
+ * doing nothing would look like success.
+ */
 async function isProgram() {
   if (node === null || process.argv[1] === undefined) return false;
   if (import.meta.main !== undefined) return import.meta.main;

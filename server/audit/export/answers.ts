@@ -8,14 +8,24 @@ import { coveredEpoch, sealAt } from './period.ts';
 import type { Answering, Ask, Question } from './questions.ts';
 import { unitFolder } from './unit.ts';
 
-/** Gives a unit's crossings at one of its newest seals. Only a running server knows them. */
+/**
+ * Returns a unit's cross-unit transfer state at one of its newest epoch seals, or undefined if it
+ * is not known. Only a running server has it.
+ */
 export type CrossingsOf = (unit: number, epoch: number) => CrossingRows | undefined;
 
-/** Answers all questions from these replicas, of which the first one is unit 1. */
+/**
+ * Returns a function that serves an export's requests from these local replicas, the first of which
+ * is unit 1.
+ */
 export function askAtHand(units: readonly LoggedUnit[], crossings?: CrossingsOf): Ask {
   return ((unit, question) => answer(units[unit - 1]!, question, crossings)) as Ask;
 }
 
+/**
+ * Serves one request of an export from a replica of a unit: yields the chunks of any files, and
+ * returns the result.
+ */
 export function* answer(logged: LoggedUnit, asked: Question, crossings?: CrossingsOf): Answering {
   const { store } = logged;
   switch (asked.kind) {

@@ -18,15 +18,24 @@ import { assertScope, entryOf, type Period, periodOf, sinceOf, sizeSince } from 
 import { type Ask, looking, toJson } from './questions.ts';
 import { isSpread } from './scope.ts';
 
-/** Everything that a bundle is made of. */
+/**
+ * The sources of an export: the log of epochs, a way to query each unit, and the cluster's keys and
+ * ledgers.
+ */
 export interface ClusterLogs {
   readonly clusterId: string;
-  /** The cluster was founded from a backup, so its logs begin with those of another one. */
+  /**
+   * Whether the cluster was restored from a backup, so that its audit logs begin with another
+   * cluster's.
+   */
   readonly isRestored: boolean;
-  /** Some servers have a release that can't answer the questions for a bundle of version 4. */
+  /**
+   * Whether some servers may run a release that can't serve the requests for an audit bundle of
+   * version 4.
+   */
   readonly isUpgrading?: boolean;
   readonly epochs: AuditStore;
-  /** Gives the units that may have an account, in ascending order, or all units for null. */
+  /** Returns the units that may have the account, ascending, or all units for null. */
   readonly unitsOf: (account: bigint | null) => readonly number[];
   readonly ask: Ask;
   readonly ledgers: readonly {
@@ -35,15 +44,15 @@ export interface ClusterLogs {
     scale: number;
     currencyCode?: string | undefined;
   }[];
-  /** The keys that the bundle names itself, in the form of C2SP tlog-policy. */
+  /** The public keys that the audit bundle itself claims, as a C2SP tlog-policy. */
   readonly policy: string;
-  /** The key of the log `bundle` signs the manifest. */
+  /** Returns the key of the given generation that signs the export's manifest. */
   readonly keyOf: (generation: number) => SignerKey;
-  /** The date is for people who read the files. */
+  /** Creation date of the export. Informational only. */
   readonly made: Date;
 }
 
-/** These logs have a replica of every unit at hand. The first one is unit 1. */
+/** The sources of an export with a local replica of every unit, from unit 1 on. */
 export interface ExportedLogs extends ClusterLogs {
   readonly units: readonly LoggedUnit[];
 }
@@ -51,23 +60,29 @@ export interface ExportedLogs extends ClusterLogs {
 const VERSION = 1;
 
 /**
- * An older verifier knows only one clearing account for each pair of units. With this version it
- * says that it is too old, and not that the books are wrong.
+ * Audit bundle version for several clearing accounts per pair of units. An older verifier then
+ * reports that it is too old, and not that the books are wrong.
  */
 const VERSION_MORE_CLEARING = 2;
-/** Older verifiers refuse this version, so only a request for notes gets it. */
+/**
+ * Audit bundle version with transfer notes. Older verifiers refuse it, so it is used only if notes
+ * are requested.
+ */
 const VERSION_NOTES = 3;
-/** Only a bundle that needs more files to continue an older checkpoint gets this version. */
+/**
+ * Audit bundle version with extra files that link it to an auditor's older checkpoint. Used only
+ * when they are needed.
+ */
 const VERSION_LINKED = 4;
 
 /**
- * Yields the parts of a bundle's files, where those of one file come in order. It reads as it goes,
- * so memory stays bounded. It waits for replicas that have not reached the epoch `sealed`.
+ * Streams the files of an audit bundle as chunks, each file's in order, in bounded memory. Waits
+ * for replicas that have not reached the epoch `sealed`.
  *
- * Throws `EvenkeelError`: `no_checkpoint`, `no_seal` for a time that no seal covers, `bad_range`, `archived`,
- * `account_not_found`, `transfer_not_found`, `ledger_not_found`, and `log_unknown` for a checkpoint
- * of another log in `since`. Throws `AuditError` if a text in `since` is no checkpoint, and
- * `unavailable` if the caller should start over.
+ * Throws `EvenkeelError`: `no_checkpoint`, `no_seal` for a time that no seal covers, `bad_range`,
+ * `archived`, `account_not_found`, `transfer_not_found`, `ledger_not_found`, `log_unknown` for a
+ * checkpoint of another log in `since`, and `unavailable` if the caller should start over. Throws
+ * `AuditError` if a text in `since` is not a checkpoint.
  */
 export function* exportBundle(
   logs: ClusterLogs,
@@ -84,7 +99,8 @@ export function* exportBundle(
     yield* looking(partsOf(logs, request, { since, asked, period }), (part) => manifest.add(part));
   } catch (error) {
     if ((error as EvenkeelError).code !== 'archived') throw error;
-    // Replicas take a new horizon one by one. A request that is still valid has to start over.
+    // Replicas adopt a new archive horizon one by one. A request that is still valid must start
+    // over.
     const { horizons } = periodOf(logs, asked, request, sealed);
     if (horizons.every((epoch, i) => epoch === period.horizons[i])) throw error;
     throw new EvenkeelError('unavailable', 'records were archived during the export');
@@ -93,9 +109,9 @@ export function* exportBundle(
 }
 
 interface Plan {
-  /** The older checkpoints, by their logs' folders. */
+  /** The auditor's older checkpoints, by the folder name of their log. */
   readonly since: ReadonlyMap<string, string[]>;
-  /** These units may have something in the scope. */
+  /** The units that may have something in the bundle's scope. */
   readonly asked: readonly number[];
   readonly period: Period;
 }
@@ -110,8 +126,8 @@ function* partsOf(
   const { from: fromEpoch, to: toEpoch, newest } = period;
   const older = (since.get('epochs') ?? []).map((note) => sizeSince(logs.epochs, clusterId, note));
 
-  // The newest checkpoint is taken even for an old period: a policy of today does not name servers
-  // that have left since.
+  // Use the newest checkpoint even for an old period, because a current policy does not name
+  // servers that have since left.
   const epochs = new LogFolder('epochs', logs.epochs, Math.max(newest, ...older));
   yield epochs.checkpoint();
   const entry = (name: string, epoch: number) =>
@@ -164,7 +180,8 @@ function* partsOf(
     const code = `${what}_not_found`;
     throw new EvenkeelError(code, `${code}: there was no such ${what} at epoch ${toEpoch}`);
   }
-  // The new checkpoint takes the place of the older one, so it must continue that in every unit.
+  // The auditor replaces the older checkpoint by the new one, so it must extend the old one in
+  // every unit.
   const others = logs.unitsOf(null).filter((unit) => !units.some((one) => one.unit === unit));
   const isLinked = linked.length > 0 || (continued.length > 0 && others.length > 0);
   for (const unit of isLinked ? others : []) {
@@ -178,7 +195,10 @@ function* partsOf(
   else yield* aboutIt(logs, notes === null ? version : VERSION_NOTES, about);
 }
 
-/** What follows an older epoch must be shown to be later than its seal, unless the period has that seal anyway. */
+/**
+ * Whether the bundle needs a proof of the seal of the auditor's `older` epoch, to show that what
+ * follows is not backdated. It does not if the period contains that seal anyway, or ends before it.
+ */
 function needsSeal(
   { kind }: BundleScope,
   fromEpoch: number,
@@ -189,10 +209,10 @@ function needsSeal(
   return older < (kind === 'all' ? fromEpoch : toEpoch);
 }
 
-/** Yields bundle.json and the files that people read. */
+/** Yields bundle.json, the policy, README.txt and the verifier. */
 function* aboutIt(logs: ClusterLogs, version: number, about: object): Generator<BundlePart> {
   const { clusterId: cluster } = logs;
-  // Verifiers refuse fields that their version lacks.
+  // Verifiers refuse fields that the bundle's version does not have.
   const ledgers = logs.ledgers.map(({ ledger, currency, scale, currencyCode }) => {
     return { ledger, currency, scale, ...(version >= VERSION_NOTES && { currencyCode }) };
   });

@@ -9,10 +9,14 @@ const list = <Item extends z.ZodType>(item: Item) => z.array(item).readonly();
 
 const unitSchema = z.strictObject({
   saltKey: hash,
-  /** The unit's log had so many leaves at the cut before, and `frontier` were its subtrees. */
+  /** Number of leaves in the unit's audit log at the previous backup increment (cut). */
   fromSize: count,
+  /** Roots of the largest full Merkle subtrees that cover the first `fromSize` leaves. */
   frontier: list(hash),
-  /** The unit's log has this size and root with the seal of the cut. */
+  /**
+   * Number of leaves in the unit's audit log, up to and including this increment's epoch seal.
+   * `root` is its Merkle root at that size.
+   */
   size: count,
   root: hash,
 });
@@ -47,7 +51,7 @@ export const horizonSchema = z.strictObject({
   baseHash: hex,
 }) satisfies z.ZodType<ClusterHorizon>;
 
-/** The file cut.json of a backup's cut. */
+/** Schema of cut.json, the metadata file of a backup increment (cut). */
 export const cutAboutSchema = z.strictObject({
   format: z.literal([
     BackupFormat.first,
@@ -57,15 +61,21 @@ export const cutAboutSchema = z.strictObject({
     BackupFormat.reserved,
   ]),
   cluster: z.string(),
-  /** The cut before this one has this epoch; 0 if there is none. */
+  /** Epoch of the previous backup increment, or 0 if there is none. */
   fromEpoch: count,
   epoch: count,
-  /** The last of all units sealed the epoch in this millisecond. */
+  /** When the last unit sealed the epoch, to the millisecond. */
   time: z.iso.datetime({ precision: 3 }),
-  /** These hashes lead from the epoch's entry to the root in the cut's checkpoint. */
+  /**
+   * Merkle inclusion proof from the epoch's entry in the log of epochs to the root in this
+   * increment's checkpoint.
+   */
   proof: list(hash),
   units: list(unitSchema),
-  /** No audit log has what the registry holds, so only the manifest vouches for it. */
+  /**
+   * Ledgers, access rights and archive horizon from the cluster registry. No audit log covers them,
+   * so only the signed manifest authenticates them.
+   */
   registry: z.strictObject({
     ledgers: list(
       z.strictObject({

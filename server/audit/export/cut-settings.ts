@@ -5,8 +5,8 @@ import { REPLICAS_BY_DEFAULT, type Topology } from '../../core/topology.ts';
 import { configFields, type ServerConfig } from '../../system/config/config.ts';
 
 /**
- * The file settings.json of a backup's cut. Fields that a later release adds are passed over, and
- * only the manifest vouches for it.
+ * Schema of settings.json in a backup increment (cut): the cluster's layout and configuration.
+ * Unknown fields from later releases are ignored. Only the signed manifest authenticates it.
  */
 export const cutSettingsSchema = z.object({
   survives: z.enum(['zone', 'city']),
@@ -16,17 +16,20 @@ export const cutSettingsSchema = z.object({
   unitLimits: z.array(z.object({ unit: z.int(), zones: z.array(z.string()).readonly() })),
   rightsInForce: z.boolean(),
   waitingRequests: z.int(),
-  /** The server that was asked has this address for users. */
+  /** The client address of the server that made the export. */
   address: z.string(),
-  /** These settings of that server are not at their defaults. The keys are such as `limits.logKeepBytes`. */
+  /**
+   * The exporting server's settings that differ from their defaults, keyed by path, such as
+   * `limits.logKeepBytes`.
+   */
   config: z.record(z.string().regex(/^[a-z]\w*(\.[a-z]\w*)*$/), z.unknown()),
 });
 
 export type CutSettings = z.output<typeof cutSettingsSchema>;
 
 /**
- * These settings name a machine, a rehearsal, or what the registry holds. All others go into a cut,
- * so that a restore never loses a new one in silence.
+ * Settings that a backup omits, because they belong to one machine, to a drill or to the cluster
+ * registry. All others are included, so that a restore never silently loses a new setting.
  */
 const LEFT_OUT: readonly string[] = [
   ...['clusterId', 'server', 'zone', 'join', 'dataDir', 'listen', 'peerListen', 'metricsListen'],
@@ -47,7 +50,7 @@ export function cutSettingsOf(
       .reduce<unknown>((group, name) => (group as Record<string, unknown>)?.[name], config);
     const isDefault =
       value === undefined || isDeepStrictEqual(value, schema.safeParse(undefined).data);
-    // Only tests and `up` follow every jump, and a restore for production must not.
+    // Only tests and `up` follow every clock jump, and a restore for production must not.
     if (path === 'limits.clockJumpSeconds' && value === 0) return [];
     return isDefault || LEFT_OUT.includes(path) ? [] : [[path, value]];
   });

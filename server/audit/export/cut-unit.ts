@@ -24,7 +24,11 @@ import type { Answering, Asked } from './questions.ts';
 
 const NS_PER_MS = 1_000_000n;
 
-/** Yields a unit's crossings at the cut. Throws `unavailable` if this replica does not know them. */
+/**
+ * Yields the file with a unit's cross-unit transfer state at the end of a backup increment (cut),
+ * and returns the unit's metadata for cut.json. Throws `unavailable` if this replica does not have
+ * that state.
+ */
 export function* cutEnd(
   { unit, store, saltKey, notes }: LoggedUnit,
   { fromEpoch, epoch }: Asked<'cutEnd'>,
@@ -58,7 +62,10 @@ function firstAfter(store: AuditStore, epoch: number): number {
   return epoch === 0 ? 0 : sealAt(store, epoch).leaf + 1;
 }
 
-/** Yields a unit's blocks in a cut, and the files beside them. */
+/**
+ * Yields a unit's blocks of records for a backup increment (cut), each preceded by its files of
+ * notes and erasures.
+ */
 export function* blocksOf(
   logged: LoggedUnit,
   { fromEpoch, epoch, blockBytes }: Asked<'blocks'>,
@@ -110,7 +117,10 @@ function* filesOfBlock(
   };
 }
 
-/** Every byte of a cut passes the thread that answers clients, so it is packed before. */
+/**
+ * Compresses with zstd. It is done in the export's thread, because every byte sent passes through
+ * the main thread.
+ */
 function packed(words: Uint32Array): Uint8Array {
   return zstdCompressSync(bytesOf(words), { params: { [constants.ZSTD_c_compressionLevel]: 1 } });
 }

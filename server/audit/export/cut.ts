@@ -11,21 +11,23 @@ import type { CutSettings } from './cut-settings.ts';
 import { promisedCheckpoint } from './period.ts';
 import { looking, whole } from './questions.ts';
 
-/** What a running server adds to its logs for one cut of a backup. */
+/**
+ * The parameters of one backup increment (cut), and the data for it that only a running server has.
+ */
 export interface CutTask {
   readonly fromEpoch: number;
-  /** The cut is that of the first checkpoint that covers this epoch. */
+  /** The increment ends at the first checkpoint of the log of epochs that covers this epoch. */
   readonly epoch: number;
   readonly registry: CutAbout['registry'];
   readonly settings?: CutSettings | undefined;
 }
 
-/** A block ends once it has this many bytes. */
+/** A backup's block of records is closed once it has reached this size. */
 const BLOCK_BYTES = 8 << 20;
 
 /**
- * Yields the files of a cut, one after the other. Throws `bad_range` if the backup so far goes beyond
- * these logs, and `unavailable`.
+ * Yields the files of a backup increment (cut), one after the other. Throws `bad_range` if the
+ * existing backup is not behind these logs, and `unavailable` if the caller should retry.
  */
 export function* exportCut(
   logs: ClusterLogs,
@@ -37,21 +39,25 @@ export function* exportCut(
   yield text(CutFile.manifest, manifest.sign(logs.keyOf(generation)));
 }
 
-/** Returns the generation of keys that all units have reached. */
+/**
+ * Yields the increment's files except the manifest. Returns the key generation that all units have
+ * reached.
+ */
 function* filesOf(
   logs: ClusterLogs,
   task: CutTask,
   blockBytes: number,
 ): Generator<BundlePart, number> {
   const { fromEpoch } = task;
-  // A checkpoint that ends with the cut is the beginning of a restored cluster's log as well.
+  // A checkpoint that ends exactly at the cut is also a prefix of a restored cluster's log.
   const { size: epoch, note } = promisedCheckpoint(logs.epochs, task.epoch);
   logs.epochs.assertLeadsTo({ size: epoch, note });
   if (fromEpoch >= epoch) {
     const text = `bad_range: the backup ends with epoch ${fromEpoch}, and the cluster has only come to ${epoch}`;
     throw new EvenkeelError('bad_range', text);
   }
-  // Replicas know the crossings of their newest seals only, and a cut may take hours.
+  // Fetch these first: replicas know the crossings of only their newest seals, and a cut may take
+  // hours.
   const units = logs.unitsOf(null).map((unit) => {
     const [answer, crossings] = whole(logs.ask(unit, { kind: 'cutEnd', fromEpoch, epoch }));
     return { unit, crossings, ...answer };
@@ -77,7 +83,10 @@ function* filesOf(
   return Math.min(...units.map(({ generation }) => generation));
 }
 
-/** A cut has the oldest format that holds it, so that older backup jobs go on for as long as they can. */
+/**
+ * Returns the oldest format version that can represent the backup increment, so that older backup
+ * jobs keep working for as long as possible.
+ */
 function formatOf(
   units: readonly { hasNotes: boolean }[],
   { registry }: CutTask,

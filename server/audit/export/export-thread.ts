@@ -7,7 +7,10 @@ import type { CrossingsOf } from './answers.ts';
 import type { CutTask } from './cut.ts';
 import type { LogsPlace } from './open-logs.ts';
 
-/** A task is a bundle, a cut, all units' heads at an epoch, or another server's question for one of these. */
+/**
+ * A job for an export thread: an audit bundle, a backup increment (cut), all units' log heads at an
+ * epoch, or another server's request about one unit.
+ */
 export type ExportTask = { readonly place: LogsPlace; readonly self: number } & (
   | { readonly request: BundleRequest; readonly sealed: number; readonly isUpgrading: boolean }
   | { readonly cut: CutTask }
@@ -15,37 +18,52 @@ export type ExportTask = { readonly place: LogsPlace; readonly self: number } & 
   | { readonly unit: number; readonly question: Uint8Array }
 );
 
-/** The main thread does this for an export. Whatever fails here is `unavailable` there. */
+/**
+ * The services that the main thread provides to an export thread. Any failure reaches the export as
+ * `unavailable`.
+ */
 export interface ExportHost {
   holders(unit: number): readonly number[];
   crossings: CrossingsOf;
   found(finding: Finding): void;
-  /** Begins a call to a holder, and ends the one before. */
+  /**
+   * Starts a request to another server that has a replica of `unit`, and cancels the previous
+   * request.
+   */
   send(server: number, unit: number, question: Uint8Array): void;
-  /** Gives the next piece of that call, and null at its end. */
+  /** Returns the next chunk of the response to `send`, or null at its end. */
   receive(): Promise<BundlePart | null>;
   pause(ms: number): Promise<void>;
 }
 
-/** The main thread sets these, which reaches the worker even while it takes no messages. */
+/**
+ * Start-up data of an export thread. `replied` and `unwanted` are shared-memory flags that the main
+ * thread sets, which reach the worker even while it is blocked or busy.
+ */
 export interface ExportFlags {
   readonly replied: Int32Array;
   readonly unwanted: Int32Array;
-  /** A caller waits for a few reads, so the thread keeps the server's priority. */
+  /**
+   * Whether the job is only a few reads for a waiting caller. If so, the thread's OS priority is
+   * not lowered.
+   */
   readonly isBrief: boolean;
 }
 
 export type HostReply = { readonly value: unknown } | { readonly trouble: string };
 export type ToExport = ExportTask | null | 'next' | 'close';
-/** A piece that is null ends the export. */
+/**
+ * A message from an export thread: the next chunk (null at the end), an error, or a call to the
+ * main thread.
+ */
 export type FromExport =
   | { readonly piece: BundlePart | null }
   | { readonly code: string; readonly message: string }
   | { readonly name: keyof ExportHost; readonly values: readonly unknown[] };
 
 /**
- * Makes an export in a thread of its own, so that neither transfers nor checkpoints wait for it.
- * The thread makes a piece only when asked for one. Call only `close` while `next` is under way.
+ * Runs an export in its own worker thread, so that neither transfers nor checkpoints wait for it.
+ * The thread produces a chunk only on request. While `next` is pending, only `close` may be called.
  */
 export class ExportThread {
   readonly #worker: Worker;
@@ -69,7 +87,7 @@ export class ExportThread {
       this.#hasEnded = true;
       this.#asked.reject(new Error('the thread of an export ended'));
     });
-    // An export never keeps a stopping server alive.
+    // An export must not keep a stopping server alive.
     this.#worker.unref();
   }
 
@@ -77,17 +95,20 @@ export class ExportThread {
     return this.#hasEnded;
   }
 
-  /** True while `next` is under way. */
+  /** Whether a call of `next` is pending. */
   get isBusy(): boolean {
     return this.#isBusy;
   }
 
-  /** Ends the task before, and closes its files. */
+  /** Ends the previous task and closes its files, then starts `task` unless it is null. */
   begin(task: ExportTask | null): void {
     this.#post(task);
   }
 
-  /** Gives the next piece, and null at the end. Fails as `exportBundle` and `exportCut` do. */
+  /**
+   * Returns the next chunk, or null at the end. Rejects with the errors of `exportBundle` and
+   * `exportCut`.
+   */
   next(): Promise<BundlePart | null> {
     if (this.#hasEnded) return Promise.reject(new Error('the thread of an export ended'));
     this.#asked = Promise.withResolvers();
@@ -98,10 +119,10 @@ export class ExportThread {
     });
   }
 
-  /** Ends the thread. It gives up a piece that it is making, and that `next` gives null. */
+  /** Ends the thread. It abandons any chunk in progress, and a pending `next` returns null. */
   close(): void {
     Atomics.store(this.#unwanted, 0, 1);
-    // A busy worker would take the message for the reply of its host.
+    // Wait until the worker is idle, or it would take the message for a reply from the main thread.
     const end = (): void => this.#post('close');
     this.#asked.promise.then(end, end);
   }

@@ -25,26 +25,38 @@ export interface ExportsOptions {
       signal: AbortSignal,
     ): AsyncGenerator<BundlePart>;
   };
-  /** Does what `Audit.seal` does. */
+  /** Seals an epoch (a new one for 0), and returns its number once signed checkpoints cover it. */
   readonly seal: (epoch: number) => Promise<number>;
-  /** Throws `not_keeper` unless this server has the log of epochs. */
+  /** Throws `not_keeper` unless this server's log of epochs is ready. */
   readonly assertEpochs: () => void;
-  /** Gives the size of this server's log of epochs. */
+  /** Returns the number of epochs in this server's log of epochs. */
   readonly epochs: () => number;
 }
 
 export type Pieces = Pick<ExportThread, 'next' | 'close'>;
 
-/** Questions come one after the other, so the thread of the last one is kept for this long. */
+/**
+ * How long an idle export thread is kept for reuse, because another server's requests come in
+ * sequence.
+ */
 const SPARE_MS = 5_000;
 
-/** Begins the exports of a running server. Whoever asks for one must close it. */
+/**
+ * Starts a running server's exports: audit bundles, backup increments, and responses to other
+ * servers' exports. The caller must close each one.
+ */
 export class Exports {
   readonly #options: ExportsOptions;
-  /** An export has been promised this epoch, so each holder must have reached it. */
+  /**
+   * The newest epoch that was sealed for an export. Every replica that serves an export must have
+   * reached it.
+   */
   #sealed = 0;
   #asking: { readonly epoch: number; readonly all: Promise<Answers['head'][]> } | null = null;
-  /** A seal never changes, and the same horizon is checked several times. */
+  /**
+   * Cached result of `heads` for the last epoch. A seal never changes, and one archive horizon is
+   * checked several times.
+   */
   #heads: { readonly epoch: number; readonly all: Answers['head'][] } | null = null;
   readonly #spares = new Map<ExportThread, NodeJS.Timeout>();
 
@@ -63,23 +75,33 @@ export class Exports {
     return epoch;
   }
 
-  /** Tells whether the units have sealed this epoch, which the logs may not have reached yet. */
+  /**
+   * Whether `epoch` has been sealed by a local unit or is in the log of epochs. The audit logs may
+   * not have reached it yet.
+   */
   hasTaken(epoch: number): boolean {
     const { core, epochs } = this.#options;
     return epoch > 0 && epoch <= Math.max(epochs(), ...core.units.map((one) => one.machine.epoch));
   }
 
-  /** Throws `not_keeper`. */
+  /**
+   * Starts the export of an audit bundle. Throws `not_keeper` if this server's log of epochs is not
+   * ready.
+   */
   export(request: BundleRequest): Pieces {
     this.#options.assertEpochs();
     const isUpgrading = !this.#options.core.version.supports(RuleVersion.linkedBundles);
     return this.#begin({ ...this.#own, request, sealed: this.#sealed, isUpgrading });
   }
 
-  /** Seals a new epoch, and exports its cut. Throws `backup_foreign`, `no_base`, and what `seal` does. */
+  /**
+   * Seals a new epoch, and starts the export of the backup increment (cut) up to it. Throws
+   * `backup_foreign`, `no_base`, and the errors of `seal`.
+   */
   async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<Pieces> {
     const { place, core, config, assertEpochs } = this.#options;
-    // A place that has only a base names no cluster. Its job compares the roots of the logs.
+    // A backup location that has only a base names no cluster. The backup job compares the logs'
+    // roots instead.
     if (fromEpoch > 0 && clusterId !== '' && clusterId !== place.clusterId) {
       const isFormer = core.registry.formers.some((one) => one.clusterId === clusterId);
       const text = isFormer
@@ -110,8 +132,8 @@ export class Exports {
   }
 
   /**
-   * Asks a replica of each unit about its seal of an epoch. Unit 1 comes first. Throws `unavailable`,
-   * and `overloaded` while it asks about another epoch.
+   * Returns each unit's audit log head at its seal of `epoch`, from unit 1 on. Throws
+   * `unavailable`, and `overloaded` while a request for another epoch is in progress.
    */
   async heads(epoch: number): Promise<Answers['head'][]> {
     if (this.#heads?.epoch === epoch) return this.#heads.all;
@@ -123,7 +145,7 @@ export class Exports {
   async #askHeads(epoch: number): Promise<Answers['head'][]> {
     const pieces = this.#begin({ ...this.#own, headsAt: epoch });
     try {
-      // The heads of the most units fit into one piece.
+      // The heads fit into one chunk even with the maximum number of units.
       const all: Answers['head'][] = JSON.parse(
         Buffer.from((await pieces.next())!.bytes).toString(),
       );
@@ -134,7 +156,10 @@ export class Exports {
     }
   }
 
-  /** Answers the question of another server about a unit. Throws `unavailable`. */
+  /**
+   * Starts the response to another server's encoded request about `unit`. Throws `unavailable` if
+   * there is no usable replica here.
+   */
   answer(unit: number, question: Uint8Array): Pieces {
     const replica = this.#options.core.unit(unit);
     if (replica === undefined || !this.#options.repairs.isUsable(unit))

@@ -9,30 +9,36 @@ import {
   toJson,
 } from './questions.ts';
 
-/** The servers with a replica of a unit, as an export reaches them. */
+/** How an export reaches the servers that have a replica of a unit. */
 export interface Holders {
-  /** Gives their ids, the best one first. */
+  /** Returns the ids of the servers with a replica of `unit`, in order of preference. */
   of(unit: number): readonly number[];
-  /** Throws `unavailable` if this server can't answer just now. */
+  /**
+   * Sends the request to one server, and streams its response. Throws `unavailable` if that server
+   * can't serve it now.
+   */
   answer(server: number, unit: number, question: Question): Answering;
   pause(ms: number): void;
 }
 
-/** An export waits this long for a holder that can answer, such as after an election. */
+/** How long an export waits for some replica to be able to respond, such as after an election. */
 const WAIT_MS = 30_000;
 const PAUSE_MS = 200;
-/** A server takes no request that is much larger. */
+/** Maximum size of a compressed request to another server, which accepts no much larger message. */
 const QUESTION_BYTES_MAX = 1_300_000;
-/** The pieces with this path come last, and hold the answer or the refusal. */
+/**
+ * The path that marks the last chunks of a response, which hold the result or the error as JSON.
+ */
 const OUTCOME = '';
 
 /**
- * Asks one holder after the other. Replicas cut their files differently, and have different
- * checkpoints, so no holder continues where another has stopped. Once any of its bytes have gone
- * out, the loss of a holder ends the export with `unavailable`, and the command starts over.
+ * Returns a function that sends each request to a unit's replicas in turn, until one serves it.
+ * Replicas have different checkpoints and chunk boundaries, so none can resume another's response.
+ * If one fails after sending any bytes, the export fails with `unavailable`, and the command starts
+ * over.
  */
 export function askHolders(holders: Holders): Ask {
-  /** Those that have failed are asked last. */
+  /** Servers that have failed a request, which are tried last. */
   const failed = new Set<number>();
   function* askEach(unit: number, question: Question): Answering {
     const untilMs = performance.now() + WAIT_MS;
@@ -58,7 +64,9 @@ export function askHolders(holders: Holders): Ask {
   return askEach as Ask;
 }
 
-/** Yields what a holder sends to the server that has asked. */
+/**
+ * Encodes a response for the requesting server: its file chunks, then its result or error as JSON.
+ */
 export function* partsOfAnswer(answering: Answering): Generator<BundlePart> {
   let outcome: object;
   try {
@@ -70,7 +78,10 @@ export function* partsOfAnswer(answering: Answering): Generator<BundlePart> {
   yield { path: OUTCOME, bytes: Buffer.from(toJson(outcome)) };
 }
 
-/** Asks another server. `send` gives the pieces of its `partsOfAnswer`. */
+/**
+ * Sends a request to another server, yields the file chunks and returns the result. `send` returns
+ * the chunks that `encodeResponse` produces there.
+ */
 export function* answerOfOther(
   question: Question,
   send: (question: Uint8Array) => Iterable<BundlePart>,

@@ -5,15 +5,24 @@ import { serversOf } from '../../system/config/servers.ts';
 import type { ExportHost } from './export-thread.ts';
 import type { ExportsOptions } from './exports.ts';
 
-/** A holder that has not been heard for this long is asked last. */
+/**
+ * A server that has not been heard from for this long counts as silent, and is tried last for an
+ * export.
+ */
 const SILENT_MS = 3_000;
-/** A holder may take this long for a piece. The command gives up soon after. */
+/** Timeout for one chunk from another server. The export command gives up soon after. */
 const PIECE_MS_MAX = 100_000;
-/** A silent one gets less, but enough that a stall of either server does not end a long backup. */
+/**
+ * Timeout for one chunk from a server that has gone silent. It is long enough that a stall of
+ * either server does not end a long backup.
+ */
 const SILENT_PIECE_MS_MAX = 10_000;
 const LOOK_MS = 500;
 
-/** Connects the thread of one export to its server. `close` ends the call to a holder. */
+/**
+ * Returns the main thread's services for one export thread. `close` cancels the current request to
+ * another server.
+ */
 export function hostOf({
   config,
   core,
@@ -31,7 +40,10 @@ export function hostOf({
     found: (finding) => repairs.foundByExport(finding, generations.get(finding.log) ?? -1),
     pause: (ms) => sleep(ms, undefined, { ref: false }),
     crossings: (unit, epoch) => core.unit(unit)?.machine.sealedCrossings.get(epoch),
-    /** The own replica comes first. The unit's preferred leader comes after the others, and near before far. */
+    /**
+     * Returns the servers with a replica of the unit, best first: this server, then responsive
+     * before silent, others before the preferred leader, and near before far.
+     */
     holders(unit) {
       const { topology } = core.registry;
       const own = repairs.isUsable(unit) ? [self] : [];
@@ -65,7 +77,7 @@ export function hostOf({
         if (performance.now() - startMs > limitMs) ending.abort(new Error('it is silent'));
       }, LOOK_MS).unref();
       const { done, value } = await pieces.next().finally(() => clearInterval(timer));
-      // As a view, the bytes would take all of their buffer along to the thread.
+      // Copy the bytes: posting a view would clone its whole buffer.
       return done === true ? null : { path: value.path, bytes: new Uint8Array(value.bytes) };
     },
   };

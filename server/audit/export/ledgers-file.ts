@@ -10,8 +10,8 @@ const FILE = 'ledgers.json';
 const fileIn = (dataDir: string) => join(dataDir, 'audit', FILE);
 
 /**
- * Keeps the ledgers as the registry last gave them, so that exports can name them, even after the
- * cluster has stopped.
+ * Saves the cluster registry's list of ledgers to a file, so that exports can name them even after
+ * the cluster has stopped.
  */
 export class LedgersFile {
   readonly #file: string;
@@ -25,8 +25,8 @@ export class LedgersFile {
   }
 
   /**
-   * Writes the ledgers if they have changed. A full disk ends no server for this file: it is tried
-   * again.
+   * Writes the ledgers if they have changed. A failure, such as a full disk, is logged and retried
+   * later, and does not stop the server.
    */
   keep(ledgers: readonly LedgerDefinition[]): void {
     if (ledgers === this.#written || performance.now() < this.#dueMs) return;
@@ -42,7 +42,7 @@ export class LedgersFile {
   }
 }
 
-/** Gives no ledgers if the server never had an audit log. */
+/** Reads the saved list of ledgers. Returns none if the file does not exist. */
 export function readLedgers(dataDir: string): readonly LedgerDefinition[] {
   const file = fileIn(dataDir);
   if (!existsSync(file)) return [];

@@ -7,7 +7,10 @@ import { consistencyProof, inclusionProof } from '../../../ledger/audit/tree.ts'
 import { EvenkeelError } from '../../core/error.ts';
 import type { AuditStore } from '../log/store.ts';
 
-/** The folder of one log in a bundle, with one checkpoint and the proofs that lead to it. */
+/**
+ * Produces one log's folder in an audit bundle: a signed checkpoint, and the proofs that lead to
+ * it.
+ */
 export class LogFolder {
   readonly folder: string;
   readonly #store: AuditStore;
@@ -17,7 +20,8 @@ export class LogFolder {
   readonly #proved = new Set<number>();
 
   /**
-   * Takes the first checkpoint that covers `size` leaves, unless one is given. Throws `no_checkpoint` if there is none.
+   * Uses the first checkpoint that covers `size` leaves, unless one is given. Throws
+   * `no_checkpoint` if there is none.
    */
   constructor(
     folder: string,
@@ -51,8 +55,8 @@ export class LogFolder {
   }
 
   /**
-   * Yields a proof that the log began with the same leaves when it had `size` of them. Yields
-   * nothing if that needs no proof, or has one already.
+   * Yields the file with the consistency proof from `size` leaves to the checkpoint. Yields nothing
+   * if no proof is needed, or if it was already yielded.
    */
   *consistency(size: number): Generator<BundlePart> {
     if (size === 0 || size >= this.size || this.#proved.has(size)) return;

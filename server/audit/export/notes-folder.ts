@@ -43,15 +43,23 @@ const ID_WORDS = 4;
 const NOTHING = new Uint8Array(0);
 const PENDING = TransferFlag.pending << 16;
 
-/** This part adds nothing, and lets `inPieces` show that the export goes on. */
+/**
+ * An empty chunk, yielded as a keepalive during a long search so that the reader does not time out.
+ */
 export const STILL_SEARCHING: BundlePart = { path: 'README.txt', bytes: NOTHING };
 
-/** What one unit adds for the notes of a bundle. */
+/**
+ * Serves an export's requests for the transfer notes that one unit stores, and produces the audit
+ * bundle's folder `notes-<unit>`.
+ */
 export class NotesFolder {
   readonly #logged: LoggedUnit;
   readonly #name: string;
   #marks: readonly Mark[] | null = null;
-  /** The entries of the folder follow the marks with these numbers. */
+  /**
+   * Indexes in `#marks` of the ranges of leaves that must be read. Each range runs from its read
+   * position (mark) to the next.
+   */
   readonly #runs = new Set<number>();
 
   constructor(logged: LoggedUnit) {
@@ -59,7 +67,7 @@ export class NotesFolder {
     this.#name = `notes-${logged.unit}`;
   }
 
-  /** Finds the entries of the holds with these ids. */
+  /** Finds the audit log entries of the pending transfers (holds) with these ids. */
   *holds(asked: readonly string[]): Answering<'holds'> {
     const logged = this.#logged;
     const ids = new Set(asked);
@@ -88,7 +96,10 @@ export class NotesFolder {
     return notes.map((note) => note && sequenceOfNote(note, 0));
   }
 
-  /** The checkpoint is chosen after the contents are read, so that it covers their erasures. */
+  /**
+   * Yields the files of the notes folder. The checkpoint is chosen after the contents are read, so
+   * that it covers their erasures.
+   */
   *parts({ epoch, ...asked }: Asked<'notes'>): Answering<'notes'> {
     const logged = this.#logged;
     const { store } = logged;
@@ -116,7 +127,7 @@ export class NotesFolder {
       if (kind !== RECORD_KIND.note && kind !== RECORD_KIND.erasure) {
         return holdLeaves.has(leaf);
       }
-      // An imported transfer that was refused and sent again has two notes under one key.
+      // An imported transfer that was refused and sent again has 2 notes under one key.
       const key = noteKey(records, at + body);
       if (kind === RECORD_KIND.note) {
         return hashes.get(key) === records[at + body + NoteWord.hash] && hashes.delete(key);
@@ -147,7 +158,10 @@ export class NotesFolder {
     return null;
   }
 
-  /** `erased` has the sequences of the notes by their keys, in ascending order. */
+  /**
+   * Selects for reading the ranges of leaves with the erasures of these transfer notes. `erased`
+   * maps note keys to sequence numbers, in ascending order.
+   */
   *#findErasures(erased: ReadonlyMap<string, number>): Generator<BundlePart> {
     const left = new Set(erased.keys());
     let [after = 0] = erased.values();
@@ -165,7 +179,10 @@ export class NotesFolder {
     }
   }
 
-  /** Adds the run of leaves that follows the last mark before a record. */
+  /**
+   * Selects for reading the range of leaves that contains a record: the range after the last stored
+   * read position (mark) for which `isBefore` holds. Throws `archived` if the record is archived.
+   */
   #addRun(isBefore: (mark: Mark) => boolean): void {
     this.#marks ??= this.#logged.store.marks();
     const base = isBefore(this.#marks[0]!) ? null : this.#logged.store.base();
@@ -223,7 +240,10 @@ export function wordsOf(key: string): Uint32Array {
   return asWords(Buffer.from(key, 'latin1'));
 }
 
-/** Gives the length of nonce and content, and both. An erased note has neither. */
+/**
+ * Encodes a transfer note for contents.bin: the length (u32), then nonce and content. An erased
+ * note has the length 0.
+ */
 function contentItem(note: Uint32Array): Uint8Array {
   const length = isErased(note, 0) ? 0 : NONCE_BYTES + note[NoteWord.contentBytes]!;
   const from = NoteWord.nonce * WORD_BYTES;
@@ -233,7 +253,10 @@ function contentItem(note: Uint32Array): Uint8Array {
   ]);
 }
 
-/** A store that is only read hashes a tile of leaves anew for each read, and a proof needs many. */
+/**
+ * Wraps a hash store with a cache of the last tile of leaves. A read-only store rehashes a whole
+ * tile for each read, and a proof needs many reads.
+ */
 function keepingTile(tiles: HashStore, size: number): HashStore {
   let first = -1;
   let kept: Uint8Array = NOTHING;

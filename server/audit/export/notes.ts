@@ -1,8 +1,8 @@
 /**
- * A bundle of version 3 has the notes of its transfers. A note lies in the unit that gave the transfer
- * its timestamp, which need not be in the bundle, and it may have been erased long after the period.
- * So each unit with such notes gets a folder of its own, whose proofs lead to the newest checkpoint of
- * its log. docs/reference/audit-format.md specifies the files.
+ * Exports the notes of an audit bundle's transfers (bundle version 3). A note is stored in the unit
+ * that gave the transfer its timestamp, which need not be in the bundle, and it may have been
+ * erased long after the period. So each unit with such notes gets its own folder, whose proofs lead
+ * to the newest checkpoint of its log. docs/reference/audit-format.md specifies the files.
  */
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { OwedNotes } from '../../../ledger/audit/bundle/verify.mjs';
@@ -13,18 +13,30 @@ import type { ClusterLogs } from './bundle.ts';
 import { STILL_SEARCHING, wordsOf } from './notes-folder.ts';
 import { idAt } from './scope.ts';
 
-/** Exporter and verifier keep something of each note, and of each older hold, in memory. */
+/**
+ * Maximum number of transfer notes plus older holds in one audit bundle, because exporter and
+ * verifier track each in memory.
+ */
 export const BUNDLE_NOTES_MAX = 1_000_000;
-/** One question has at most this many ids or keys. */
+/** Maximum number of ids or note keys in one request to a unit. */
 const KEYS_AT_ONCE = 16_384;
 
-/** Collects the transfers of a bundle while it is made, and then yields their notes. */
+/**
+ * Collects an audit bundle's transfers while they are exported, and then yields the files with
+ * their notes.
+ */
 export class NotesExport {
   readonly #owed = new OwedNotes();
-  /** A piece from another server may end within an entry. */
+  /**
+   * The incomplete last entry of the previous chunk. A chunk from another server may end within an
+   * entry.
+   */
   #rest: Uint8Array = new Uint8Array(0);
 
-  /** Takes the next entries that the bundle has of a unit. Throws `bad_range` for too many notes. */
+  /**
+   * Processes the next bytes of a unit's entries in the audit bundle. Throws `bad_range` if they
+   * need too many notes.
+   */
   add(unit: number, bytes: Uint8Array): void {
     const { notes, holds } = this.#owed;
     const entries = Buffer.concat([this.#rest, bytes]);
@@ -40,8 +52,9 @@ export class NotesExport {
   }
 
   /**
-   * Returns the units that have a folder. `epoch` is the last one in the bundle's checkpoint of
-   * epochs. Throws `unavailable` if no checkpoint covers the erasure of a note yet.
+   * Yields the folders of transfer notes, and returns the units that have one. `epoch` is the last
+   * in the bundle's checkpoint of the epochs. Throws `unavailable` if no checkpoint covers a note's
+   * erasure yet.
    */
   *parts({ ask, unitsOf }: ClusterLogs, epoch: number): Generator<BundlePart, number[]> {
     const owed = this.#owed;
@@ -70,7 +83,7 @@ export class NotesExport {
     }
     const likely = Map.groupBy(left, (key) => owed.notes.get(key)!);
     for (const [unit, keys] of likely) yield* find(unit, keys);
-    // A chain may have begun in any unit.
+    // A linked chain may have begun in any unit.
     for (const { unit } of folders) yield* find(unit, [...left]);
     const [lost] = left;
     if (lost !== undefined) {

@@ -21,15 +21,20 @@ import type { ClusterLogs, ExportedLogs } from './bundle.ts';
 import { readLedgers } from './ledgers-file.ts';
 import { wordsOfId } from './scope.ts';
 
-/** The folder of one server, and the cluster that it belongs to. */
+/** Where one server's audit logs and secret are stored, and the cluster to which they belong. */
 export interface LogsPlace {
   readonly clusterId: string;
   readonly units: number;
-  /** Only an export of one account needs this, to find its unit. */
+  /**
+   * The cluster's number of spare units. Needed only to find an account's unit, for an export of
+   * one account.
+   */
   readonly spareUnits?: number | undefined;
   readonly dataDir: string;
   readonly secretFile: string;
-  /** A running server knows its ledgers better than its files do. */
+  /**
+   * A running server's current ledgers. If missing, they are read from the file that it last saved.
+   */
   readonly ledgers?: ClusterLogs['ledgers'] | undefined;
 }
 
@@ -39,8 +44,8 @@ type Closing<Log> = Log & { close(): void };
 export type OpenLogs = Closing<ExportedLogs>;
 
 /**
- * Opens all logs in the folders of servers that have stopped, each from the folder in which its
- * checkpoints reach furthest. `connect` opens their files in another way than usual. Throws
+ * Opens all audit logs from the data folders of stopped servers, each from the folder whose
+ * checkpoints reach furthest. `connect` overrides how the SQLite files are opened. Throws
  * `no_audit_log` and `other_secret`.
  */
 export function openLogs(places: readonly LogsPlace[], connect?: Connect): OpenLogs {
@@ -69,7 +74,10 @@ export function openLogs(places: readonly LogsPlace[], connect?: Connect): OpenL
   }
 }
 
-/** A server that lacks a log, or has lost a file, does not keep the others' from being read. */
+/**
+ * Opens a log in each location, and returns the one with the largest checkpoint. Throws only if no
+ * location can be opened.
+ */
 function furthest<Log extends Closing<object>>(
   places: readonly LogsPlace[],
   open: (place: LogsPlace) => Log,
@@ -92,7 +100,7 @@ function furthest<Log extends Closing<object>>(
   throw troubles.find(({ code }) => code !== 'no_audit_log') ?? troubles[0]!;
 }
 
-/** Opens a server's log of epochs to be read, whether the server runs or not. */
+/** Opens a server's log of epochs read-only, whether or not the server is running. */
 export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<ClusterLogs, 'ask'>> {
   const { clusterId, units, spareUnits } = place;
   const keys = AuditKeys.read(place.secretFile);
@@ -113,7 +121,9 @@ export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<Cl
   };
 }
 
-/** Opens a server's replica of a unit to be read, whether the server runs or not. */
+/**
+ * Opens a server's audit log and books of one unit read-only, whether or not the server is running.
+ */
 export function openUnit(
   place: LogsPlace,
   unit: number,
@@ -127,7 +137,7 @@ export function openUnit(
   const source = blamingBooks(file, new AuditReader(file, connectBooks));
   attachBooks({ store, source, saltKey });
   store.provedSeal = (epoch) => provedSeal({ store, source, saltKey }, epoch);
-  // Only some exports look anything up.
+  // Opened lazily, because only some exports look anything up.
   let reader: BooksReader | undefined;
   const books = () =>
     (reader ??= blamingBooks(
@@ -163,7 +173,10 @@ function openStore(place: LogsPlace, keys: AuditKeys, log: number, connect?: Con
   return AuditStore.openToRead(file, firstKey, connect);
 }
 
-/** Whoever makes a bundle could name any witnesses, so the bundle's own policy names none. */
+/**
+ * Returns the policy file that an audit bundle carries. It names no cosigners, because the bundle's
+ * maker could name any.
+ */
 function ownPolicy(keys: readonly string[]): string {
   return `# The keys that this bundle names itself: they prove nothing of whose books it holds.
 ${keys.map((key) => `log ${key}\n`).join('')}quorum none

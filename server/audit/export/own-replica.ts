@@ -11,20 +11,24 @@ import { type LogsPlace, openUnit } from './open-logs.ts';
 import { coveredEpoch } from './period.ts';
 import type { Answering, Question } from './questions.ts';
 
-/** A follower gets a checkpoint a moment after its leader. It is looked for so often. */
+/**
+ * Maximum number of polls for a checkpoint that covers the requested epoch. A follower gets it
+ * shortly after the leader.
+ */
 const LOOKS_MAX = 40;
 const LOOK_MS = 50;
 
 interface OwnServer extends Pick<Holders, 'pause'> {
   readonly crossings: CrossingsOf;
-  /** This is called before each batch of records, and throws once the caller has left. */
+  /** Throws if the export was cancelled. Called before each batch of records. */
   assertWanted(): void;
   found(finding: Finding): void;
 }
 
 /**
- * Answers from the replica of a running server. Throws `unavailable` if there is none, if it lags or
- * is corrupt, or if it is removed, replaced or archived before the answer is complete.
+ * Serves an export's request from this running server's replica of `unit`. Throws `unavailable` if
+ * there is no replica, if it lags or is corrupt, or if it is removed, replaced or archived before
+ * the response is complete.
  */
 export function* answerOfOwn(
   place: LogsPlace,
@@ -72,9 +76,13 @@ export function* answerOfOwn(
   throw unavailable(`it has no checkpoint of unit ${unit} over epoch ${question.epoch} yet`);
 }
 
-/** Tells the server if an error may mean a corrupt file, and then gives one that sends callers elsewhere. */
+/**
+ * If the error may mean a corrupt file, reports it to the server and returns `unavailable`, so that
+ * the caller tries another replica. Otherwise returns the error unchanged.
+ */
 export function reported(error: Error, log: number, server: Pick<OwnServer, 'found'>): Error {
-  // An error without a code is no refusal, but says that store and books contradict each other.
+  // An error without a code is not a refusal: it means that the store and the books contradict each
+  // other.
   const what = blameOf(error) ?? ('code' in error ? null : 'suspect');
   if (what === null) return error;
   server.found({ log, what, message: error.message });

@@ -9,21 +9,28 @@ import type { ClusterLogs, ExportedLogs } from './bundle.ts';
 import { whole } from './questions.ts';
 import { isClearing } from './scope.ts';
 
+/**
+ * The range of epochs that an audit bundle covers, and the state of the replicas from which it is
+ * exported.
+ */
 export interface Period {
-  /** The books begin with epoch 0. */
+  /** The epoch after which the period starts. 0 means the beginning of the books. */
   readonly from: number;
   readonly to: number;
-  /** Checkpoints of the epochs and of all the units cover this epoch. */
+  /**
+   * The newest epoch that signed checkpoints cover, in the log of epochs and in all the exported
+   * units.
+   */
   readonly newest: number;
-  /** All the units have reached this generation of keys. */
+  /** The generation of signing keys that all the exported units have reached. */
   readonly generation: number;
-  /** The epoch up to which each unit's replica has archived, or 0. */
+  /** For each exported unit, the epoch up to which its replica has archived, or 0. */
   readonly horizons: readonly number[];
 }
 
 /**
- * Gives the epochs that a request means in these units, whose replicas must have reached `sealed`.
- * Throws `no_checkpoint`, `no_seal`, `archived` and `bad_range`.
+ * Resolves a request's `from` and `to` to epochs for these units, whose replicas must have reached
+ * the epoch `sealed`. Throws `no_checkpoint`, `no_seal`, `archived` and `bad_range`.
  */
 export function periodOf(
   { epochs, ask }: ClusterLogs,
@@ -59,8 +66,8 @@ export function periodOf(
   if (base !== undefined && (isPeriod ? from : to) <= base.after && (isPeriod || isAtSeal))
     throw archived(base, `ask with ${isPeriod ? '--from' : '--at'} ${base.epoch} or later`);
   if (from > to) throw new EvenkeelError('bad_range', `bad_range: epoch ${from} is after ${to}`);
-  // An empty period would verify, and look as if nothing had been booked in a time that nothing
-  // covers.
+  // An empty period would verify, and suggest that nothing was booked in a time that it does not
+  // cover.
   if (from === to) {
     throw new EvenkeelError(
       'no_seal',
@@ -72,8 +79,8 @@ export function periodOf(
 }
 
 /**
- * Throws `ledger_not_found` for an unknown ledger, and `account_not_found` for an account that is
- * another one in each unit.
+ * Throws `ledger_not_found` for an unknown ledger, and `account_not_found` for a clearing account,
+ * whose id denotes a different account in each unit.
  */
 export function assertScope({ ledgers }: ClusterLogs, scope: BundleScope): void {
   if (isClearing(scope)) {
@@ -88,8 +95,8 @@ export function assertScope({ ledgers }: ClusterLogs, scope: BundleScope): void 
 }
 
 /**
- * Gives the older checkpoints by their logs' folders. A cluster that was restored from a backup goes
- * on with the logs of the former one, under names of its own. Throws `log_unknown`.
+ * Groups an auditor's older checkpoints by the folder name of their log. A restored cluster also
+ * accepts another cluster's, because it continues those logs under new names. Throws `log_unknown`.
  */
 export function sinceOf(logs: ClusterLogs, notes: readonly string[]): Map<string, string[]> {
   const folders = ['epochs', ...logs.unitsOf(null).map((unit) => `unit-${unit}`)];
@@ -101,7 +108,10 @@ export function sinceOf(logs: ClusterLogs, notes: readonly string[]): Map<string
   });
 }
 
-/** Gives the size of a log at an older checkpoint. One of a former cluster must be its prefix. */
+/**
+ * Returns the log size in an auditor's older checkpoint. A checkpoint of a predecessor cluster must
+ * be a prefix of this log, or it throws `log_unknown`.
+ */
 export function sizeSince(store: AuditStore, clusterId: string, note: string): number {
   const { origin, size, root } = parseCheckpoint(parseNote(note).text);
   if (origin.split('/')[1] === clusterId) return size;
@@ -115,7 +125,10 @@ function unknownLog(origin: string): EvenkeelError {
   return new EvenkeelError('log_unknown', message);
 }
 
-/** Gives the entry of an epoch. Older releases have stored none, and then all units are asked. */
+/**
+ * Returns an epoch's entry in the log of epochs. Older releases stored no entries, and then it is
+ * rebuilt from all units' log heads.
+ */
 export function entryOf({ epochs, unitsOf, ask }: ClusterLogs, epoch: number): Uint8Array {
   const headOf = (unit: number) => {
     const [{ size, root }] = whole(ask(unit, { kind: 'head', epoch }));
@@ -124,7 +137,10 @@ export function entryOf({ epochs, unitsOf, ask }: ClusterLogs, epoch: number): U
   return epochs.provedEntry(epoch) ?? epochEntry(epoch, unitsOf(null).map(headOf));
 }
 
-/** The server has had a checkpoint of this epoch, but may be rebuilding its log. Throws `unavailable`. */
+/**
+ * Returns the first checkpoint that covers an epoch which this server has already reported as
+ * sealed. Throws `unavailable` if it is gone, as during a rebuild of the log.
+ */
 export function promisedCheckpoint(epochs: AuditStore, epoch: number): StoredCheckpoint {
   const checkpoint = epochs.checkpointOver(epoch);
   if (checkpoint !== null) return checkpoint;
@@ -138,8 +154,9 @@ export function sealAt(store: AuditStore, epoch: number): StoredSeal {
 }
 
 /**
- * A time `from` means the last epoch before it, and a time `to` the first epoch after it, so that
- * the bundle has everything in between.
+ * Resolves one end of a period to an epoch. A time `from` means the last epoch before it, and a
+ * time `to` the first epoch after it, so that the bundle has everything in between. `around` has
+ * each unit's candidate.
  */
 function epochOf(
   point: BundleRequest['to'],
@@ -162,19 +179,26 @@ function epochOf(
   throw new EvenkeelError('no_seal', `no_seal: ${what} yet; ${last}`);
 }
 
-/** Gives the newest epoch that checkpoints of all logs cover, or 0 if there is none. */
+/** Returns the newest epoch that checkpoints of all logs cover, or 0 if there is none. */
 export function newestEpoch({ epochs, units }: Pick<ExportedLogs, 'epochs' | 'units'>): number {
   return newestWithin(epochs, Math.min(...units.map(({ store }) => coveredEpoch(store))));
 }
 
-/** A checkpoint binds all epochs in it, so the units' checkpoints must cover the last of these. */
+/**
+ * Returns the newest epoch under a checkpoint of the log of epochs that ends at or before
+ * `covered`. A checkpoint commits to all its epochs, so the units' checkpoints must cover the last
+ * one.
+ */
 function newestWithin(epochs: AuditStore, covered: number): number {
   let epoch = Math.min(covered, epochs.checkpointSize);
   while (epoch > 0 && epochs.checkpointOver(epoch)!.size > covered) epoch -= 1;
   return epoch;
 }
 
-/** Gives the newest epoch whose seal a checkpoint of a unit's log covers, or 0 if there is none. */
+/**
+ * Returns the newest epoch whose seal is covered by a checkpoint of the unit's log, or 0 if there
+ * is none.
+ */
 export function coveredEpoch(store: AuditStore): number {
   if (store.checkpointSize <= (store.base()?.seal.leaf ?? 0)) return 0;
   let epoch = store.newestSeal()?.epoch ?? 0;

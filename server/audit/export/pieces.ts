@@ -1,13 +1,16 @@
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 
-/** A message, or a write, carries at most this much. */
+/** Maximum size of an export's chunk, which is sent as one message or written at once. */
 const PIECE_BYTES_MAX = 512 * 1_024;
-/** A reader gives up a server that sends nothing. So a piece leaves after this time, even if empty. */
+/**
+ * A chunk is sent after this time even if it is empty, as a keepalive, because readers give up on a
+ * silent server.
+ */
 const PIECE_MS_MAX = 5_000;
 
 /**
- * Puts the parts of files together to pieces that are worth sending: joins small ones of a file,
- * and cuts large ones.
+ * Rechunks an export's output for sending: joins small consecutive parts of one file, and splits
+ * large ones.
  */
 export function* inPieces(parts: Iterable<BundlePart>): Generator<BundlePart> {
   const piece = Buffer.allocUnsafe(PIECE_BYTES_MAX);

@@ -1,7 +1,7 @@
 /**
- * The server that is asked for an export has the log of epochs, but perhaps none of the units. All
- * that it needs of a unit it gets by one of these questions. They leave nothing behind at the
- * holder, so that any replica can answer the next one. Servers send them to each other as JSON.
+ * The requests that an export sends to a unit's replicas. The exporting server has the log of
+ * epochs, but perhaps none of the units. The requests are stateless, so any replica can serve the
+ * next one. Between servers they are sent as compressed JSON.
  */
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { z } from 'zod';
@@ -10,7 +10,10 @@ import { invalid } from '../../core/codec/reader.ts';
 import type { Reach } from '../log/base.ts';
 import type { CutAbout } from './cut-about.ts';
 
-/** The largest question lists the notes of a bundle. */
+/**
+ * Limit on a request from another server, after decompression. It must fit the largest kind,
+ * `notes`, which lists the transfer notes of an audit bundle.
+ */
 const JSON_BYTES_MAX = 16 << 20;
 
 const count = z.int().min(0);
@@ -24,14 +27,18 @@ const scope = z.union([
   z.object({ kind: z.literal('transfer'), transfer: big }),
 ]);
 
-/** A replica answers only if it has a checkpoint over the seal of `epoch`. */
+/**
+ * Builds the schema of one kind of request. Each has an `epoch`: a replica responds only once it
+ * has a checkpoint that covers that epoch's seal.
+ */
 const kind = <Kind extends string, Shape extends z.ZodRawShape>(name: Kind, shape: Shape) =>
   z.strictObject({ kind: z.literal(name), epoch: count, ...shape });
 
 const questionSchema = z.discriminatedUnion('kind', [
   kind('survey', { fromNs: big.optional(), toNs: big.optional() }),
   kind('head', {}),
-  // `bound` are the epochs whose entries the bundle has, and `since` the auditor's checkpoints.
+  // `bound` lists the epochs whose entries are in the bundle, and `since` the auditor's
+  // checkpoints.
   kind('folder', {
     scope,
     clusterId: z.string(),
@@ -39,25 +46,32 @@ const questionSchema = z.discriminatedUnion('kind', [
     toEpoch: count,
     bound: counts,
     since: texts,
-    // The folder must be linked to the seals of these older epochs.
+    // Older epochs whose seals must be proved in the folder.
     linked: counts.optional(),
     archived: z.object({ leaf: count, entry: z.base64(), tile: z.base64() }).optional(),
   }),
-  // Ids, keys and entries have one character for each byte.
+  // Ids, keys and entries are Latin-1 strings, with 1 character per byte.
   kind('holds', { ids: texts }),
   kind('sequences', { keys: texts }),
-  // Both lists have the differences between ascending numbers, which compress well.
+  // Both lists are delta-encoded ascending numbers, which compress well.
   kind('notes', { holdLeaves: counts, sequences: counts }),
   kind('cutEnd', { fromEpoch: count }),
   kind('blocks', { fromEpoch: count, blockBytes: count }),
 ]);
 
+/** A request that an export sends to a replica of one unit. */
 export type Question = z.output<typeof questionSchema>;
 export type Asked<Kind> = Extract<Question, { kind: Kind }>;
 
-/** An answer follows the files that its question asks for. */
+/**
+ * The result of each kind of request to a unit's replica. It follows any files that the request
+ * produces.
+ */
 export interface Answers {
-  /** `covered` is the newest epoch under a checkpoint. `from` and `to` are as of `epochAround`. */
+  /**
+   * `covered` is the newest epoch under a signed checkpoint. `from` and `to` are the epochs around
+   * the requested times (`epochAround`), and `base` is how far the replica has archived.
+   */
   survey: {
     covered: number;
     generation: number;
@@ -65,34 +79,43 @@ export interface Answers {
     to: number | null;
     base: Reach | null;
   };
-  /** `time` is that of the seal, and `row` that of the last row before it. */
+  /**
+   * The audit log's size and root at the epoch's seal. `time` is the seal's timestamp, and `row`
+   * the timestamp of the last transfer row before it.
+   */
   head: { size: number; root: string; time: string; row: string };
   /**
-   * A unit that has nothing in the scope gives null, and no file. `transfer` is its entry. A unit
-   * that may have archived the transfer gives its base, for another one may still have it.
+   * Metadata of the unit's folder in the audit bundle, where `transfer` is the requested transfer's
+   * entry. Null, without files, if the unit has nothing in scope. If it may have archived the
+   * transfer, how far it has archived, because another unit may still have it.
    */
   folder:
     | { fromTime: string; toTime: string; hasMoreClearing: boolean; transfer: string }
     | Reach
     | null;
   holds: { leaf: number; entry: string }[];
-  /** A note that the unit lacks has null. */
+  /** The sequence number of each requested transfer note, or null if the unit does not have it. */
   sequences: (number | null)[];
   notes: null;
   cutEnd: { end: CutAbout['units'][number]; timeMs: number; generation: number; hasNotes: boolean };
   blocks: null;
 }
 
+/** The response to a request to a unit's replica: yields file chunks, and returns the result. */
 export type Answering<Kind extends keyof Answers = keyof Answers> = Generator<
   BundlePart,
   Answers[Kind]
 >;
+/** Sends a request to some replica of `unit`, and streams the response. */
 export type Ask = <Kind extends keyof Answers>(
   unit: number,
   question: Question & { kind: Kind },
 ) => Answering<Kind>;
 
-/** Gives an answer, and the bytes of the file that came before it, if any. */
+/**
+ * Runs a streamed response to its end. Returns its result, and the concatenated bytes of its
+ * chunks.
+ */
 export function whole<Answer>(answering: Generator<BundlePart, Answer>): [Answer, Buffer] {
   const parts: Uint8Array[] = [];
   for (;;) {
@@ -102,7 +125,7 @@ export function whole<Answer>(answering: Generator<BundlePart, Answer>): [Answer
   }
 }
 
-/** Passes the parts on, and shows each to `look` before. */
+/** Passes a stream's chunks and result through, and calls `onChunk` for each chunk first. */
 export function* looking<Answer>(
   answering: Generator<BundlePart, Answer>,
   look: (part: BundlePart) => void,
@@ -127,7 +150,7 @@ export function encodeQuestion(question: Question): Uint8Array {
   return zstdCompressSync(toJson(question));
 }
 
-/** Throws `invalid_request`. */
+/** Decodes another server's request about a unit. Throws `invalid_request` if it is malformed. */
 export function decodeQuestion(bytes: Uint8Array): Question {
   try {
     const json = zstdDecompressSync(bytes, { maxOutputLength: JSON_BYTES_MAX });

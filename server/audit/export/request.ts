@@ -18,7 +18,7 @@ import { bytesOf, u128Of } from '../../core/codec/values.ts';
 
 const TIME_END_NS = 2n ** 63n;
 
-/** Puts a request for a bundle into an ExportRequest. */
+/** Converts a request for an audit bundle to its protobuf message. */
 export function messageOf({
   scope,
   from,
@@ -64,7 +64,10 @@ function pointMessage(point: BundlePoint): MessageInitShape<typeof ExportPointSc
     : { point: { case: 'timestamp', value: point.timeNs } };
 }
 
-/** Throws `invalid_request` if the message asks for nothing. */
+/**
+ * Converts the protobuf message to a request for an audit bundle. Throws `invalid_request` if it is
+ * invalid, such as without a scope.
+ */
 export function requestOf(message: ExportRequest): BundleRequest {
   const { scope, from, to, since, notes, archived } = message;
   const asked = scopeOf(scope);
@@ -90,7 +93,7 @@ function archivedOf({ unit, leaf, entry, tile }: ExportRequest['archived'][numbe
 }
 
 function scopeOf(scope: ExportRequest['scope']): BundleScope {
-  // A flag that is false asks for nothing. It must never give everything.
+  // A scope flag that is false selects nothing, and must never export everything.
   if (scope.case === undefined || scope.value === false) throw invalid('scope: there is none');
   switch (scope.case) {
     case 'trialBalance':

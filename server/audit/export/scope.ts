@@ -11,19 +11,28 @@ import { AccountWord, TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 
 const { body } = AuditRecordWord;
-/** The ids of clearing accounts have this high half. */
+/** The high 64 bits of every clearing account's id. */
 const CLEARING = 2n ** 64n - 1n;
-/** The ids of spread accounts have this high half. A spread account has a part in every unit. */
+/**
+ * The high 64 bits of every spread (sharded) account's id. Such an account has a part in every
+ * unit.
+ */
 const SPREAD = 2n ** 64n - 2n;
 
-/** Tells whether the state at `at`, which has STATE_WORDS, belongs to an account in the scope. */
+/**
+ * Whether the packed account state at `states[at]` belongs to an account in the audit bundle's
+ * scope.
+ */
 export function includesState(scope: BundleScope, states: Uint32Array, at: number): boolean {
   if (scope.kind === 'ledger') return states[at + StateWord.ledger] === scope.ledger;
   if (scope.kind !== 'account' && scope.kind !== 'balance') return true;
   return idAt(states, at + StateWord.id) === scope.account;
 }
 
-/** Yields the positions of the records that create accounts in the scope, or move their money. */
+/**
+ * Yields the indexes of the records that create an account in the audit bundle's scope, or change
+ * its balances.
+ */
 export function* includedRecords(scope: BundleScope, records: Uint32Array): Generator<number> {
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
     if (includesRecord(scope, records, at)) yield at / AUDIT_RECORD_WORDS;
@@ -41,7 +50,7 @@ function includesRecord(scope: BundleScope, records: Uint32Array, at: number): b
     [Effect.clearsDebit, TransferWord.debitAccountId],
     [Effect.clearsCredit, TransferWord.creditAccountId],
   ] as const;
-  // No scope is about a clearing account, so that side of a transfer doesn't count.
+  // No scope is a clearing account, so that side of a transfer doesn't count.
   return sides.some(
     ([clears, id]) => (effect & clears) === 0 && idAt(records, at + body + id) === scope.account,
   );

@@ -15,8 +15,8 @@ import { includesState } from './scope.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Yields the states of the accounts in the scope at a seal, and the hashes that lead from them to
- * its root.
+ * Yields `path`.bin with the states of the accounts in scope at an epoch seal, and `path`.proof
+ * with their Merkle multiproof.
  */
 export function* exportStates(
   logged: LoggedUnit,
@@ -34,7 +34,7 @@ export function* exportStates(
   const picked = new Uint32Array(accounts);
   let count = 0;
   let seen = 0;
-  // A tree over all states takes time to build. It is needed only if some accounts are not in the
+  // Building a tree over all states takes time, and is needed only if some accounts are out of
   // scope.
   const isWhole = scope.kind === 'all';
   const pick = function* () {
@@ -64,7 +64,10 @@ export function* exportStates(
   yield { path: `${path}.proof`, bytes: rowsProof(accounts, numbers, beside) };
 }
 
-/** Proves one account from the states of its subtree and the roots of all subtrees. */
+/**
+ * Yields the state and Merkle proof of one account. It rehashes only the account's subtree, and
+ * uses the stored `roots` of all subtrees.
+ */
 function* exportOne(
   atSeal: SealStates,
   roots: Uint8Array,
@@ -88,7 +91,7 @@ function* exportOne(
     const state = states.slice(place * STATE_WORDS, (place + 1) * STATE_WORDS);
     invariant(includesState(scope, state, 0), 'books and audit log number an account differently');
     yield { path: `${path}.bin`, bytes: bytesOf(state) };
-    // Each 1 in the subtree's binary number stands for a root on its left.
+    // Each 1 bit in the subtree's index means one proof hash to its left.
     const left = subtree.toString(2).replaceAll('0', '').length;
     beside.splice(left, 0, ...new SealedStates([states]).besideAccounts(Uint32Array.of(place)));
   }
@@ -96,8 +99,8 @@ function* exportOne(
 }
 
 /**
- * Yields the totals of a seal by group of accounts. For one ledger it adds the groups on either
- * side, which show that the ledger has no other group.
+ * Yields an epoch seal's totals by account group, with their Merkle proof. For one ledger it
+ * includes the neighbouring group on each side, which proves that none is omitted.
  */
 export function* exportTotals(
   atSeal: SealStates,

@@ -20,13 +20,13 @@ import { idAt, wordsOfId } from './scope.ts';
 interface FoundTransfer {
   readonly leaf: number;
   readonly entry: Uint8Array;
-  /** These hashes prove the entry. */
+  /** The Merkle tree hashes from which the entry's inclusion proof is built. */
   readonly tiles: HashStore;
 }
 
 /**
- * Finds the entry of a transfer among the first `size` leaves of a unit's log. Gives the base instead
- * if the transfer may lie behind it.
+ * Finds a transfer's entry among the first `size` leaves of a unit's audit log. Returns how far the
+ * unit has archived if the transfer may be archived, and null if it is not there.
  */
 export function findTransfer(
   logged: LoggedUnit,
@@ -51,8 +51,9 @@ export function findTransfer(
 }
 
 /**
- * Takes an entry from a backup if it hashes to what the unit's own tree has: to the root of its tile,
- * or without a tile to its leaf. Throws `backup_foreign`.
+ * Verifies an archived transfer's entry, supplied from a backup, against the unit's own Merkle
+ * tree: against the root of its tile, or against its leaf hash if no tile is supplied. Throws
+ * `backup_foreign` on a mismatch.
  */
 export function checkedTransfer(
   { unit, store: { tiles: own } }: LoggedUnit,

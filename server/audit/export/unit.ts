@@ -15,7 +15,7 @@ import { includedRecords } from './scope.ts';
 import { exportStates, exportTotals } from './states.ts';
 import { checkedTransfer, findTransfer } from './transfer.ts';
 
-/** Yields the folder of one unit in a bundle. */
+/** Yields the files of one unit's folder in an audit bundle, and returns the folder's metadata. */
 export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answering<'folder'> {
   const { unit, store } = logged;
   const { scope, fromEpoch } = asked;
@@ -23,7 +23,8 @@ export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answeri
   const from = fromEpoch === 0 ? null : sealAt(store, fromEpoch);
   if (!hasAccount(logged, to, scope)) return null;
   const sizes = asked.bound.map((epoch) => sealAt(store, epoch).leaf + 1);
-  // The auditor's checkpoint binds no leaf after the last epoch, though the unit's may have more.
+  // The auditor's checkpoint commits to no leaf after the last epoch, though the unit's checkpoint
+  // may have more.
   const bound = Math.max(...sizes);
   sizes.push(...asked.since.map((note) => sizeSince(store, asked.clusterId, note)));
   const base = store.base();
@@ -53,7 +54,10 @@ export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answeri
   return { fromTime, toTime, hasMoreClearing: hasMoreClearing(to, scope), transfer };
 }
 
-/** The postings of a part of the books must pass through the states that an older checkpoint binds. */
+/**
+ * Yields the account states at an auditor's older `epoch` within the period. The verifier's replay
+ * of one account or ledger must match them.
+ */
 function* statesWithin(
   logged: LoggedUnit,
   { folder }: LogFolder,
@@ -66,7 +70,10 @@ function* statesWithin(
   if (scope.kind === 'ledger') yield* exportTotals(states, scope, `${folder}/totals-${epoch}`);
 }
 
-/** Yields the files of one unit between two seals. `from` is null at the beginning of the books. */
+/**
+ * Yields one unit's files for the period between 2 epoch seals. `from` is null for the beginning of
+ * the books.
+ */
 function* exportUnit(
   logged: LoggedUnit,
   log: LogFolder,
@@ -83,7 +90,8 @@ function* exportUnit(
   const isTrial = scope.kind === 'trial-balance';
   if (isWhole || isTrial || scope.kind === 'ledger') yield* slots(logged, log);
   if (isTrial || (isWhole && from?.leaf === to.leaf)) yield content(folder, to.content);
-  // A thinned seal takes the memory of a whole log, so the first is let go before the second is read.
+  // Recomputing a thinned seal's states takes the memory of a whole log, so the first is released
+  // before the second is read.
   let states = new SealStates(logged, to);
   if (isTrial || scope.kind === 'ledger') {
     yield* exportTotals(states, scope, `${folder}/totals`);
@@ -108,16 +116,16 @@ function* exportUnit(
 }
 
 /**
- * Tells whether the unit has any account in the scope. An account lives in one unit, but a spread
- * account has a part in each.
+ * False if the scope is one account that did not exist in this unit at the seal `to`, and otherwise
+ * true.
  */
 function hasAccount(logged: LoggedUnit, to: StoredSeal, scope: BundleScope): boolean {
   return !('account' in scope) || (logged.handleOf(scope.account) ?? to.accounts) < to.accounts;
 }
 
 /**
- * Tells whether postings in the scope may be on a further clearing account, as
- * ledger/transfers/clearing.ts makes them.
+ * Whether the scope includes a second clearing account for some other unit, which is created when
+ * the first is nearly full, and needs a newer bundle version.
  */
 function hasMoreClearing({ content }: StoredSeal, scope: BundleScope): boolean {
   if (scope.kind !== 'all' && scope.kind !== 'ledger') return false;
@@ -137,8 +145,8 @@ function* seal(logged: LoggedUnit, log: LogFolder, name: string, { leaf, record 
 }
 
 /**
- * The slot map tells where accounts live. It has no fixed place in the log: a new unit may change
- * its rules several times while it waits for the registry.
+ * Yields the proof of the slot map, which assigns accounts to units. The log is searched for it,
+ * because a new unit may log several changes of rules while it waits for the cluster registry.
  */
 function* slots(logged: LoggedUnit, log: LogFolder): Generator<BundlePart> {
   const ofBase = logged.store.base()?.slots();
@@ -148,7 +156,7 @@ function* slots(logged: LoggedUnit, log: LogFolder): Generator<BundlePart> {
       const leaf = first + at / AUDIT_RECORD_WORDS;
       const record = records.slice(at, at + AUDIT_RECORD_WORDS);
       yield log.entry('slots', saltedEntries(logged, leaf, record), leaf);
-      // All units have the same slot map, so one of them is enough.
+      // All units have the same slot map, so one copy is enough.
       if (logged.unit === 1)
         yield { path: `${log.folder}/slots.bin`, bytes: bytesOf(contents[0]!) };
       return;
@@ -173,7 +181,7 @@ function* records(
     const record = records.slice(i * AUDIT_RECORD_WORDS, (i + 1) * AUDIT_RECORD_WORDS);
     yield { path, bytes: saltedEntries(logged, first + i, record) };
   }
-  // A long search may find nothing. This lets `inPieces` show that it goes on.
+  // A long search may find nothing. An empty chunk lets `inChunks` send a keepalive.
   yield { path, bytes: new Uint8Array(0) };
 }
 

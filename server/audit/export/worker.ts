@@ -12,19 +12,19 @@ import type {
   ToExport,
 } from './export-thread.ts';
 
-/** Makes one export at a time, a piece each time it is asked for one. */
+/** The export thread. It runs one export at a time, and produces a chunk on each request. */
 const port = parentPort!;
 const { replied, unwanted, isBrief } = workerData as ExportFlags;
 
 /**
- * Linux gives threads priorities from -20 to 19, where 19 is the lowest. An export takes only the
- * processor time that transfers leave.
+ * Linux nice value of the export thread (19 is the lowest priority), so that it mostly uses CPU
+ * time that transfers leave.
  */
 const NICENESS = 15;
 
 if (process.platform === 'linux' && !isBrief) setPriority(NICENESS);
 
-// Loading these takes longer than a small export does, so it comes after the priority is lowered.
+// Loading these modules takes longer than a small export, so the priority is lowered first.
 const { exportBundle } = await import('./bundle.ts');
 const { exportCut } = await import('./cut.ts');
 const { answerOfOther, askHolders, partsOfAnswer } = await import('./holders.ts');
@@ -36,12 +36,18 @@ const { decodeQuestion, looking, toJson, whole } = await import('./questions.ts'
 
 const isWanted = (): boolean => Atomics.load(unwanted, 0) === 0;
 
-/** Terminating a thread within a call of SQLite can abort the process, so the work checks this as it goes. */
+/**
+ * Throws if the export was cancelled. Cancellation is cooperative, because terminating a thread
+ * inside SQLite can abort the process.
+ */
 function assertWanted(): void {
   if (!isWanted()) throw new Error('the caller has left');
 }
 
-/** This thread has nothing else to do, so it waits for the main thread as it does for the disk. */
+/**
+ * Calls a service of the main thread synchronously. Blocking is fine, because this thread has
+ * nothing else to do.
+ */
 function host<Name extends keyof ExportHost>(name: Name, ...values: Parameters<ExportHost[Name]>) {
   assertWanted();
   Atomics.store(replied, 0, 0);
@@ -91,7 +97,7 @@ function* partsOf(task: ExportTask): Generator<BundlePart> {
       ? exportCut(logs, task.cut)
       : exportBundle({ ...logs, isUpgrading: task.isUpgrading }, task.request, task.sealed);
   } catch (error) {
-    // Other servers' refusals come with their codes, and say nothing of this one's files.
+    // Other servers' refusals come with their codes, and say nothing about this server's files.
     if (epochs !== undefined && error instanceof EvenkeelError) throw error;
     throw reported(error as Error, EPOCHS_LOG, server);
   } finally {

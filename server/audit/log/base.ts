@@ -23,23 +23,33 @@ import type { StoredSeal } from './store.ts';
 
 export type HorizonBase = StoredBase & { readonly horizon: Horizon };
 
-/** The books of a unit, as its audit log reads them. `read` throws `archived` behind their base. */
+/**
+ * A unit's books as the source of its audit records. `read` throws `archived` for records before
+ * the archive horizon.
+ */
 export interface BooksSource extends AuditSource {
-  /** Gives the base that is in force now, or null if nothing is archived. */
+  /**
+   * Returns the current base (what is kept of the archived records), or null if nothing is
+   * archived.
+   */
   base(): HorizonBase | null;
 }
 
-/** The horizon has this epoch and time. The unit's seals up to the epoch `after` are behind it. */
+/**
+ * How far a unit has archived: the archive horizon's epoch and time. The unit's seals up to the
+ * epoch `after` are archived.
+ */
 export type Reach = Readonly<Record<'after' | 'epoch' | 'timeMs', number>>;
 
 const { body } = AuditRecordWord;
 
 /**
- * What the books keep of a unit's audit log up to their horizon. The store reads all of that from
- * here, and holds only what follows. So an empty store starts at the base without copying anything.
+ * Reads what the books keep of a unit's audit log up to the archive horizon: seals, account states
+ * and hashes. The audit store holds only what follows, so an empty store starts here without
+ * copying anything.
  */
 export class Base {
-  /** This is the seal at the horizon. */
+  /** The epoch seal at the archive horizon, without its content. */
   readonly seal: StoredSeal;
   readonly #stored: HorizonBase;
 
@@ -57,7 +67,10 @@ export class Base {
     return this.#stored.horizon;
   }
 
-  /** Gives the seal of an epoch up to the base's. Only the base's own seal has its content. */
+  /**
+   * Returns the seal of an epoch up to the archive horizon. Only the horizon's own seal has its
+   * content.
+   */
   sealOf(epoch: number): StoredSeal {
     const { read, sealEpoch } = this.#stored;
     for (let own = epoch; own < sealEpoch; own += 1) {
@@ -68,7 +81,10 @@ export class Base {
     return { ...seal, content: contentOf(this.#stored, { ...seal, accountCount: seal.accounts }) };
   }
 
-  /** Gives the states of those of `count` accounts that the base has. PART_STATES divides `first`. */
+  /**
+   * Returns the states at the archive horizon of up to `count` accounts, from number `first`, which
+   * must be a multiple of PART_STATES.
+   */
   states(first: number, count: number): Uint32Array {
     const parts: Uint32Array[] = [];
     for (let at = first; at < Math.min(first + count, this.seal.accounts); at += PART_STATES)
@@ -93,12 +109,17 @@ export class Base {
     return { after: this.seal.after, epoch, timeMs: Number((time + 999_999n) / 1_000_000n) };
   }
 
-  /** Throws `archived` unless the books have the seal of this epoch and all that follows it. */
+  /**
+   * Throws `archived` unless the books still have the seal of this epoch and all records after it.
+   */
   assertKeeps(epoch: number, advice?: string): void {
     if (epoch <= this.seal.after) throw archived(this.reach, advice);
   }
 
-  /** Throws `archived` unless the log's root at this size can still be proved. */
+  /**
+   * Throws `archived` unless the hashes needed to prove the log's root at `size` leaves are still
+   * stored.
+   */
   assertProves(size: number): void {
     const known = (this.tile(0, Math.floor(size / TILE_HASHES))?.length ?? 0) / HASH_BYTES;
     if (size > this.seal.leaf || size % TILE_HASHES <= known) return;
@@ -124,7 +145,10 @@ export class Base {
   }
 }
 
-/** `advice` says what can be done without the backup. */
+/**
+ * Returns the error `archived`, for records that are only in the backup. `advice` says what can be
+ * done without the backup.
+ */
 export function archived({ epoch, timeMs }: Reach, advice?: string): EvenkeelError {
   const text = `archived: the records up to ${new Date(timeMs).toISOString()} (epoch ${epoch}) are in the backup only; ${advice === undefined ? '' : `${advice}, or `}restore the backup to an older cut and ask that cluster`;
   return new EvenkeelError('archived', text);

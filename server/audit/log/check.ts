@@ -5,15 +5,19 @@ import { checkGeneration, provedSeal } from './proved-seal.ts';
 import { SealStates } from './seal-states.ts';
 import type { AuditStore } from './store.ts';
 
-/** The writer knows from memory how far its store reaches. */
+/**
+ * The sizes that an audit store's writer knows from memory, against which the check detects lost
+ * rows.
+ */
 export interface Written {
   readonly sealedSize: number;
   readonly checkpointSize: number;
 }
 
 /**
- * Reads one kind of rows as exports do, in steps of milliseconds, and throws if one is wrong or lost.
- * A step may yield a key, from which a later process can continue.
+ * One phase of an audit store's background check (scrub). It reads one kind of row in steps of
+ * milliseconds, and throws if one is wrong or missing. A step may yield a key, which a later
+ * process can pass as `from` to resume.
  */
 export type CheckPart = (from: number) => Generator<number | undefined>;
 
@@ -25,7 +29,10 @@ export function unitParts(log: LogWithBooks, written: Written): CheckPart[] {
   ];
 }
 
-/** The store has the entries from the epoch `first` on. */
+/**
+ * Returns the phases of the background check for the log of epochs, whose store has the entries
+ * from epoch `first` on.
+ */
 export function epochsParts(store: AuditStore, written: Written, first: number): CheckPart[] {
   function* entries(from: number): Generator<number> {
     for (let epoch = Math.max(from, first); epoch <= written.sealedSize; yield ++epoch)
@@ -48,7 +55,7 @@ function treeParts(store: AuditStore, { checkpointSize }: Written): CheckPart[] 
     const first = Math.max(from, Math.floor((store.base()?.seal.leaf ?? 0) / TILE_HASHES));
     for (let number = first; (number + 1) * TILE_HASHES <= checkpointSize; yield ++number) {
       const last = (number + 1) * TILE_HASHES - 1;
-      // Reading a tile proves those above it too.
+      // Reading a tile also verifies the tiles above it.
       if (store.tiles.storesAllLeaves || store.tiles.hasLeaf(last)) store.tiles.read(0, last, 1);
       else store.tiles.read(1, number, 1);
     }
@@ -58,7 +65,7 @@ function treeParts(store: AuditStore, { checkpointSize }: Written): CheckPart[] 
 
 function* checkMarks(log: LogWithBooks, from: number, written: Written): Generator<number> {
   for (let leaf = from; leaf < Math.max(written.sealedSize, written.checkpointSize); yield leaf) {
-    // The mark after the next one shows whether they are in order.
+    // Reading 2 marks also checks that they are in order.
     const [, mark] = log.store.marks(leaf, 2);
     if (mark === undefined) return;
     assertMark(log, mark);

@@ -7,22 +7,34 @@ import { AuditStore, CHECKED_END } from './store.ts';
 export interface CheckerOptions {
   readonly storeFile: string;
   readonly firstKey: string;
-  /** The store is read within this time, of which half is for waiting. With 0 it is not. */
+  /**
+   * Period within which the whole store is checked once. A check starts after half of it. 0
+   * disables periodic checks.
+   */
   readonly checkMs: number;
   readonly nowMs: () => number;
   readonly log: (level: 'warn', text: string) => void;
 }
 
-/** `beganMs` is 0 unless a check is under way, which continues at this key of this part. */
+/**
+ * Progress of an audit store's check: when the last one ended, and when the current one began (0 if
+ * none is running), with the phase (`part`) and key at which it resumes.
+ */
 type Place = Record<'endedMs' | 'beganMs' | 'part' | 'key', number>;
 
 const NEVER: Place = { endedMs: 0, beganMs: 0, part: 0, key: 0 };
-/** A server that is killed repeats the work of at most this long, and one seal. */
+/**
+ * Interval for saving the check's progress. A killed server repeats at most this much work, plus
+ * one seal.
+ */
 const NOTE_MS = 2_000;
-/** A check that has failed without a finding continues after this time. */
+/** Delay before resuming a check that failed for a reason other than corruption. */
 const RETRY_MS = 60_000;
 
-/** Checks one store when it is due, and notes in a file beside it how far it has come. */
+/**
+ * Periodically checks (scrubs) one audit store for corruption, in small steps, and saves its
+ * progress in a file next to the store.
+ */
 export class StoreChecker {
   readonly #options: CheckerOptions;
   #place: Place;
@@ -40,7 +52,7 @@ export class StoreChecker {
     return this.#place.endedMs;
   }
 
-  /** True if the check has used up half of its time. */
+  /** Whether the running check has used more than half of the time allowed for it. */
   get isLate(): boolean {
     const { checkMs } = this.#options;
     const { endedMs, beganMs } = this.#place;
@@ -48,7 +60,7 @@ export class StoreChecker {
     return this.#steps !== null && checkMs > 0 && this.#since(dueMs) > checkMs / 4;
   }
 
-  /** Checks the whole store now, unless that was asked for already. */
+  /** Starts a check of the whole store now, unless one was already requested. */
   suspect(): void {
     if (this.#isAsked) return;
     this.#isAsked = true;
@@ -60,7 +72,10 @@ export class StoreChecker {
     this.#place = { ...NEVER, endedMs: this.checkedMs };
   }
 
-  /** Gives false if no step is due. Throws if the store or the books are corrupt. */
+  /**
+   * Runs one step of the check, or returns false if none is due. Throws if the store or the books
+   * are corrupt.
+   */
   step(partsOf: (reader: AuditStore) => CheckPart[]): boolean {
     const { checkMs, nowMs, storeFile, log } = this.#options;
     const isDue = this.#isAsked || (checkMs > 0 && this.#since(this.checkedMs) >= checkMs / 2);
@@ -73,7 +88,7 @@ export class StoreChecker {
       this.close();
       const { message } = error as Error;
       if (blameOf(error as Error) !== null) throw error;
-      // Books that were only behind would have grown since.
+      // The same error twice means corruption: books that were only behind would have grown since.
       assertSound(!(error instanceof BooksBehind) || message !== this.#failed.message, message);
       this.#failed = { atMs: nowMs(), message };
       log('warn', `the check of ${storeFile} continues later: ${message}`);
@@ -90,7 +105,7 @@ export class StoreChecker {
 
   *#check(partsOf: (reader: AuditStore) => CheckPart[]): Generator<void> {
     const { storeFile, firstKey, nowMs } = this.#options;
-    // The writer's cache would hide what the file has.
+    // Use a new connection, because the writer's cache would hide what is in the file.
     const reader = AuditStore.openToRead(storeFile, firstKey);
     const place = this.#place;
     try {
@@ -115,11 +130,11 @@ export class StoreChecker {
     try {
       writeFileSync(this.#options.storeFile + CHECKED_END, `${text}\n${crc32(text)}\n`);
     } catch {
-      // On a full disk the next process repeats some of the check.
+      // On a full disk, the next process repeats some of the check.
     }
   }
 
-  /** Somebody may set the clock back. */
+  /** Returns the time since `timeMs` as an absolute value, because the clock may be set back. */
   #since(timeMs: number): number {
     return Math.abs(this.#options.nowMs() - timeMs);
   }

@@ -2,17 +2,26 @@ import { AuditError } from '../../../ledger/audit/error.ts';
 import { BooksDamage } from '../../books/file/checksums/damage.ts';
 import { isCorruption } from '../../books/file/corruption.ts';
 
-/** A reader has met a corrupt file. A store that is only `suspect` is checked, and not rebuilt. */
+/**
+ * A report of corruption in a unit's `books` or in an audit log's `store`. A store that is only
+ * `suspect` is checked, not rebuilt.
+ */
 export interface Finding {
   readonly log: number;
   readonly what: 'books' | 'store' | 'suspect';
   readonly message: string;
 }
 
-/** The books end before the store does, which they may for a while after a power cut. */
+/**
+ * Thrown when the books have fewer records than their audit store, which can be the case for a
+ * while after a power cut.
+ */
 export class BooksBehind extends Error {}
 
-/** Books that are behind their store can't confirm it. The check does so later. */
+/**
+ * Runs `prove`, ignoring `BooksBehind`. Books that are behind their audit store can't confirm it
+ * yet, and the background check does so later.
+ */
 export function unlessBehind(prove: () => unknown): void {
   try {
     prove();
@@ -21,7 +30,7 @@ export function unlessBehind(prove: () => unknown): void {
   }
 }
 
-/** Throws `audit_damaged` unless what was read from a store can be true. */
+/** Throws `audit_damaged` unless the condition on data read from an audit store holds. */
 export function assertSound(isSound: boolean, text: string): asserts isSound {
   if (!isSound) throw new AuditError('audit_damaged', text);
 }
@@ -30,24 +39,33 @@ export function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
 }
 
-/** Tells what an error says about the files. A full disk, a lock or a refusal says nothing. */
+/**
+ * Returns which file an error shows to be corrupt or suspect, or null for errors such as a full
+ * disk, a lock or a refusal.
+ */
 export function blameOf(error: Error): Finding['what'] | null {
   if (error instanceof BooksDamage) return isCorruption(error) ? 'books' : null;
   const { code = '' } = error as { code?: string };
   if (isCorruption(error) || /^audit_(damaged|differs)$/.test(code)) return 'store';
   if (/allocation failed|memory/i.test(error.message)) return null;
-  // SQLite returns a wrong schema, or values of the wrong type or length, without complaint.
+  // SQLite may return a corrupt schema, or values of the wrong type or length, without an error.
   const isOdd = /^(Type|Range|Syntax|Invariant)Error$/.test(error.name) || code === 'other_release';
   return isOdd ? 'suspect' : null;
 }
 
-/** Where no caller's input is involved, a suspect store is a corrupt one. */
+/**
+ * Whether an error means that the audit store is corrupt, counting a `suspect` one too. Use it only
+ * where no caller's input could have caused the error.
+ */
 export function isDamage(error: Error): boolean {
   const what = blameOf(error);
   return what === 'store' || what === 'suspect';
 }
 
-/** Books and stores raise the same errors of SQLite, so those of the books become `BooksDamage`. */
+/**
+ * Runs a read of the books, and rethrows corruption errors as `BooksDamage`. Otherwise they would
+ * be blamed on the audit store, which raises the same SQLite errors.
+ */
 export function inBooks<T>(file: string, read: () => T): T {
   try {
     return read();
@@ -57,7 +75,10 @@ export function inBooks<T>(file: string, read: () => T): T {
   }
 }
 
-/** Runs every method of a reader of the books within `inBooks`. */
+/**
+ * Wraps a reader of the books so that corruption errors from any method are blamed on the books,
+ * and not on the audit store.
+ */
 export function blamingBooks<Reader extends object>(file: string, reader: Reader): Reader {
   return new Proxy(reader, {
     get(target, name) {

@@ -17,8 +17,8 @@ import { assertSound, BooksBehind, blameOf, isSame } from './damage.ts';
 import type { AuditStore, Mark } from './store.ts';
 
 /**
- * The audit log of one unit as it is read: the store has the hashes, and the books have what was
- * hashed.
+ * What is needed to read one unit's audit log: the store has the hashes, and the books have the
+ * records.
  */
 export interface LogWithBooks {
   readonly store: AuditStore;
@@ -26,40 +26,52 @@ export interface LogWithBooks {
   readonly saltKey: Uint8Array;
 }
 
-/** An export also looks rows up in the books. */
+/** A unit's audit log together with the lookups in its books that an export needs. */
 export interface LoggedUnit extends LogWithBooks {
   readonly unit: number;
   /**
-   * Gives the timestamp of the row that books the transfer in this unit, or null if there is none.
-   * A row that is archived may give 0, or null if its id is retired.
+   * Returns the timestamp of the transfer's row in this unit, or null if there is none. For an
+   * archived row it may return 0, or null if the id is retired too.
    */
   rowOf(transfer: bigint): bigint | null;
-  /** Gives the account's handle in the books, which is its number in the log too, or null. */
+  /**
+   * Returns the account's handle in the books, which is also its number in the audit log, or null
+   * if it does not exist.
+   */
   handleOf(account: bigint): number | null;
-  /** Gives the requested amounts of rows, as `Books.requestedAt` does. */
+  /**
+   * Returns the requested amount for each row timestamp, or null where none is stored because it
+   * equals the booked amount.
+   */
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[];
   /** Counts the transfers that the unit has booked after the row with this timestamp. */
   readonly transfersAfter: (row: bigint) => number;
   readonly notes: UnitNotes;
 }
 
-/** The books give notes as they are now, whatever the log had of them at a seal. */
+/**
+ * Reads a unit's transfer notes from its books. They reflect the current state, including erasures
+ * after any epoch seal.
+ */
 export type UnitNotes = Pick<Books, 'notesAt' | 'notesBetween' | 'erasuresAfter'>;
 
-/** A run of leaves of a log. */
+/** Consecutive leaves of an audit log, as records. */
 export interface LoggedEntries {
   /** The index of the first leaf. */
   readonly first: number;
-  /** The complete records, of AUDIT_RECORD_WORDS each. */
+  /** The records, AUDIT_RECORD_WORDS each. Seal records have their Merkle roots filled in. */
   readonly records: Uint32Array;
-  /** The contents of each seal and slot map among the records, in their order. */
+  /** The variable-length contents of the `seal` and `slots` records, in order. */
   readonly contents: readonly Uint32Array[];
 }
 
 export const RECORDS_AT_ONCE = 4_096;
 const { body } = AuditRecordWord;
 
-/** Lets a store take from the books what it does not keep itself. */
+/**
+ * Connects an audit store to the books, from which it then reads its archived base and recomputes
+ * the leaf hashes that it does not store.
+ */
 export function attachBooks(log: LogWithBooks): void {
   const { store, source } = log;
   store.base = () => Base.of(source);
@@ -68,14 +80,14 @@ export function attachBooks(log: LogWithBooks): void {
 }
 
 /**
- * Reads the leaves [from, to) of a log from the books. Throws `archived` behind their base, and
- * `audit_damaged` if the store has a wrong place for them or a wrong seal among them.
+ * Reads the records of the leaves [from, to) from the books. Throws `archived` before the archive
+ * horizon, and `audit_damaged` if the store has a wrong read position or seal for them.
  */
 export function* entriesOf(log: LogWithBooks, from: number, to: number): Generator<LoggedEntries> {
   const mark = log.store.markBefore(from);
   assertMark(log, mark);
   for (const run of unprovedEntries(log, mark, from, to)) {
-    // A seal ends its run.
+    // A seal is always the last record of its batch.
     const last = run.records.subarray(-AUDIT_RECORD_WORDS);
     const leaf = run.first + run.records.length / AUDIT_RECORD_WORDS - 1;
     if (kindAt(last, 0) === RECORD_KIND.seal) assertLeaf(log, leaf, last);
@@ -88,7 +100,10 @@ export function assertLeaf(log: LogWithBooks, leaf: number, record: Uint32Array)
   assertSound(isSame(hash, log.store.tiles.read(0, leaf, 1)), `leaf ${leaf} is not its record's`);
 }
 
-/** Throws `audit_damaged` unless the books lead to this mark from the one before it. */
+/**
+ * Verifies a stored read position (mark): throws `audit_damaged` unless reading the books from the
+ * previous mark arrives at it.
+ */
 export function assertMark(log: LogWithBooks, mark: Mark): void {
   if (mark.leaf === log.store.firstMark().leaf) return;
   let { leaf, cursor } = readable(log, log.store.markBefore(mark.leaf - 1));
@@ -102,8 +117,9 @@ export function assertMark(log: LogWithBooks, mark: Mark): void {
 }
 
 /**
- * Sound books look corrupt or archived from a place that they don't have, so the store is blamed.
- * But no place makes them fail their checksum trees.
+ * Returns `mark` if the books can be read from it, and otherwise blames the audit store: a wrong
+ * position makes intact books look corrupt or archived. Checksum failures can't come from a
+ * position, and are blamed on the books.
  */
 function readable({ store, source }: LogWithBooks, mark: Mark): Mark {
   const first = store.firstMark();
@@ -150,7 +166,10 @@ function* unprovedEntries(
   }
 }
 
-/** Gives the entries as they were hashed: each record follows its salt, in ENTRY_BYTES. */
+/**
+ * Returns the entries as they were hashed, ENTRY_BYTES each: the salt, then the record. `first` is
+ * the first record's leaf index.
+ */
 export function saltedEntries(
   { saltKey }: Pick<LogWithBooks, 'saltKey'>,
   first: number,
@@ -169,7 +188,10 @@ export function saltedEntries(
   return entries;
 }
 
-/** Makes the hashes of the leaves [from, to) again, for a store that has not kept them. */
+/**
+ * Recomputes the hashes of the leaves [from, to) from the books, for a store that does not keep
+ * them.
+ */
 function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
   const hashes: Uint8Array[] = [];
   const mark = readable(log, log.store.markBefore(from));
@@ -182,8 +204,8 @@ function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
 }
 
 /**
- * The log adds a hash to each seal which the books don't have. The stored record of the seal has
- * it.
+ * Replaces each seal record from the books by the audit store's, which also has the fields that the
+ * audit log computes, such as the Merkle roots.
  */
 function complete(store: AuditStore, records: Uint32Array): void {
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {

@@ -1,8 +1,9 @@
 import type { Database, Statement } from 'better-sqlite3';
 
 /**
- * The entries of the log of epochs, which a server that lacks units can't compute again. They have
- * no gaps, and end with the newest leaf. Older releases store only the leaves, and ignore this table.
+ * The table with the entries of the log of epochs, which a server without all units can't
+ * recompute. Stored entries are contiguous, and end at the newest leaf. Older releases store only
+ * the leaf hashes, and ignore this table.
  */
 export class EpochEntries {
   readonly #database: Database;
@@ -26,9 +27,12 @@ export class EpochEntries {
     this.#database.prepare('INSERT OR REPLACE INTO entry VALUES (?, ?)').run(epoch, entry);
   }
 
-  /** Gives the first epoch from which a log of this size has all entries. */
+  /**
+   * Returns the first epoch from which all entries up to `size` are stored, or `size + 1` if there
+   * are none. Clears the table if the last entry is missing.
+   */
   firstOf(size: number): number {
-    // An older release has added leaves since.
+    // An older release has appended leaves without storing their entries.
     if (this.of(size) === null) this.#database.exec('DELETE FROM entry');
     const first = this.#database.prepare('SELECT min(epoch) FROM entry').pluck().get();
     return (first as number | null) ?? size + 1;

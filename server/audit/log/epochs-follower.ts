@@ -9,36 +9,43 @@ import type { LogProgress } from './progress.ts';
 import { AuditStore, closedOnError, EPOCHS_LOG, removeStore } from './store.ts';
 
 export interface EpochsFollowerOptions extends CheckerOptions {
-  /** The store was corrupt, and is being rebuilt. */
+  /** Called when the store was found corrupt, and is being rebuilt. */
   readonly found: (finding: Finding) => void;
   readonly zone: string;
   readonly log: (level: 'warn' | 'error', text: string) => void;
 }
 
-/** Another server's entries, in which a head that it doesn't know has the size 0. */
+/**
+ * Entries of the log of epochs as reported by another server. A unit's head that the server doesn't
+ * know has the size 0.
+ */
 export interface HeardEntries {
   readonly server: number;
   readonly zone: string;
   readonly entries: readonly Uint8Array[];
 }
 
-/** One step computes about this many heads, each of which may take a millisecond. */
+/** Approximate number of unit log heads computed in one step. Each may take a millisecond. */
 const HEADS_A_STEP = 128;
-/** A server asks for so many heads at once, of new epochs and of old ones. */
+/**
+ * Approximate number of unit log heads requested from another server at once, for new epochs and
+ * again for old ones.
+ */
 const HEADS_ASKED = 4_096;
 
 /**
- * Keeps the log of epochs level with the seals of all units, and makes it anew if it is damaged.
+ * Extends the log of epochs as all units seal each epoch, and rebuilds it if it is corrupt.
  *
- * A server that holds all units goes by its own logs, so that it never signs what its books lack.
- * Any other takes a unit's head once servers in two zones agree on it. A stored entry counts as its
- * server's word, for that server either holds the unit or has heard two zones.
+ * A server with all units uses only its own logs, so that it never signs what its books don't have.
+ * Any other server accepts a unit's head (size and root) once servers in 2 zones agree on it. A
+ * stored entry counts as its server's vote, because that server either hosts the unit or has heard
+ * from 2 zones.
  */
 export class EpochsFollower {
   readonly checker: StoreChecker;
   readonly #options: EpochsFollowerOptions;
   #open: { readonly store: AuditStore; readonly log: EpochsLog } | null = null;
-  /** Maps each server to its last answer, whose entries are mapped by their epochs. */
+  /** By server id: its zone, and the entries of its last response by epoch. */
   readonly #heard = new Map<number, { zone: string; entries: Map<number, Uint8Array> }>();
   #error = '';
 
@@ -47,7 +54,7 @@ export class EpochsFollower {
     this.checker = new StoreChecker(options);
   }
 
-  /** The log is null until it is open, and while it can't be opened. */
+  /** The open log and its store. Null before it is opened, and while it can't be opened. */
   get open(): { readonly store: AuditStore; readonly log: EpochsLog } | null {
     return this.#open;
   }
@@ -67,7 +74,10 @@ export class EpochsFollower {
     };
   }
 
-  /** Gives the epochs to ask others for: the next ones if `isBehind`, and those without an entry. */
+  /**
+   * Returns the epochs to request from other servers: the next ones if `isBehind`, and old ones
+   * whose entry is not stored. Returns none if all units are local.
+   */
   lacking(units: UnitStores, isBehind: boolean): number[] {
     if (this.#open === null || !units.includes(null)) return [];
     const { size, first } = this.#open.log;
@@ -77,7 +87,10 @@ export class EpochsFollower {
     return [...next, ...old];
   }
 
-  /** Gives what this server knows of these epochs, or of the first ones if that takes long. */
+  /**
+   * Returns this server's entries for these epochs, stored or computed from its own units, with the
+   * size 0 for unknown heads. The work is bounded, so later epochs may be omitted.
+   */
   known(epochs: readonly number[], units: UnitStores): Uint8Array[] {
     const newest = Math.max(
       ...units.map((store) => store?.guarded(() => store.newestSeal())?.epoch ?? 0),
@@ -98,8 +111,8 @@ export class EpochsFollower {
   }
 
   /**
-   * Adds the next epochs, and then entries that an older release has not stored. Gives true if there
-   * may be more. After an error, such as a full disk, it must be called again.
+   * Appends the next epochs, then backfills entries that an older release did not store. Returns
+   * true if there may be more to do. After an error, such as a full disk, it must be called again.
    */
   follow(units: UnitStores): boolean {
     const { storeFile, firstKey } = this.#options;
@@ -122,7 +135,7 @@ export class EpochsFollower {
     }
   }
 
-  /** Takes one step of the check. Gives false if none is due. */
+  /** Runs one step of the store's background check for corruption. Returns false if none is due. */
   check(): boolean {
     if (this.#open === null) return false;
     try {
@@ -165,7 +178,7 @@ export class EpochsFollower {
   }
 }
 
-/** Counts the epochs of one step. */
+/** Returns the number of epochs to process in one step. */
 function stepOf(units: UnitStores): number {
   return Math.ceil(HEADS_A_STEP / Math.max(1, units.filter(Boolean).length));
 }

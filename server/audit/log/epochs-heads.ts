@@ -2,19 +2,28 @@ import type { TreeHead } from '../../../ledger/audit/tree.ts';
 import { headOf } from './epochs-log.ts';
 import type { AuditStore, StoredSeal } from './store.ts';
 
-/** The stores of a server, from unit 1 on. A unit that is not held, or not open, has null. */
+/**
+ * A server's audit stores, from unit 1 on. Null for a unit that is not hosted here, or whose store
+ * is not open.
+ */
 export type UnitStores = readonly (AuditStore | null)[];
 
-/** What a server knows of one epoch: the head of each unit from unit 1 on, or `UNKNOWN`. */
+/**
+ * One server's view of an epoch: each unit's audit log head (size and root) from unit 1 on, with
+ * the size 0 where it is unknown.
+ */
 export interface Vote {
   readonly zone: string;
   readonly heads: readonly TreeHead[];
 }
 
-/** No log ends with a seal at this size. */
+/** Placeholder for an unknown log head. A log that ends with a seal never has the size 0. */
 const UNKNOWN: TreeHead = { size: 0, root: new Uint8Array(32) };
 
-/** Gives each unit's seal of an epoch. A later seal never stands in for one that a store lacks. */
+/**
+ * Returns each unit's seal of an epoch, or null where the store does not have it. A later seal is
+ * never substituted.
+ */
 export function sealsOf(epoch: number, units: UnitStores): (StoredSeal | null)[] {
   const seals = units.map((store) => store?.guarded(() => store.sealOf(epoch)) ?? null);
   return seals.map((seal) => (seal !== null && seal.after < epoch ? seal : null));
@@ -26,7 +35,10 @@ export function ownHeads(epoch: number, units: UnitStores): TreeHead[] {
   );
 }
 
-/** Gives the heads on each of which two zones agree, or null while a unit has none. */
+/**
+ * Returns for each unit the log head on which servers in 2 zones agree, or null if any unit has
+ * none yet.
+ */
 export function agreedHeads(votes: readonly Vote[]): TreeHead[] | null {
   const agreed = votes[0]!.heads.map((_, i) => {
     const known = votes.filter(({ heads }) => heads[i]!.size > 0);

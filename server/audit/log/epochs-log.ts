@@ -2,12 +2,15 @@ import { leafHash } from '../../../ledger/audit/hash.ts';
 import { addLeaves, rootAt, type TreeHead } from '../../../ledger/audit/tree.ts';
 import type { AuditStore, StoredSeal } from './store.ts';
 
-/** Gives the head of a log that ends with this seal. */
+/** Returns the size and Merkle root of a unit's audit log up to and including this seal. */
 export function headOf({ tiles }: AuditStore, { leaf }: StoredSeal): TreeHead {
   return { size: leaf + 1, root: rootAt(tiles, leaf + 1) };
 }
 
-/** The log of epochs on one server. */
+/**
+ * A server's log of epochs: a Merkle tree with one entry per epoch, which holds the size and root
+ * of every unit's audit log.
+ */
 export class EpochsLog {
   readonly #store: AuditStore;
   #size: number;
@@ -19,12 +22,15 @@ export class EpochsLog {
     this.#first = store.entries.firstOf(this.#size);
   }
 
-  /** The size is also the newest epoch that every unit has sealed. */
+  /** The number of entries, which is also the newest epoch in the log. */
   get size(): number {
     return this.#size;
   }
 
-  /** The epochs before this one have only their leaves, which an older release has stored. */
+  /**
+   * The first epoch whose entry is stored. For earlier epochs, an older release stored only the
+   * leaf hashes.
+   */
   get first(): number {
     return this.#first;
   }
@@ -33,7 +39,10 @@ export class EpochsLog {
     return this.#store.rootAt(size);
   }
 
-  /** Adds the next epoch, or the entry before the first if it fits its leaf. Refuses all others. */
+  /**
+   * Appends the entry of the next epoch, or backfills the one before `first` if it matches its leaf
+   * hash. Returns false for any other entry.
+   */
   add(epoch: number, entry: Uint8Array): boolean {
     const { tiles, entries } = this.#store;
     const leaf = leafHash(entry);

@@ -13,11 +13,11 @@ import { accountsDue } from './seal-pace.ts';
 import { AuditStore, closedOnError, removeStore, StoreVersion } from './store.ts';
 import { UnitLog } from './unit-log.ts';
 
-/** The books of one unit, whichever generation of the file is in force. */
+/** A reader of one unit's books, from which the audit log takes its records. */
 export interface FollowedBooks extends BooksSource {
-  /** Counts the rows of transfers in the books. */
+  /** Returns the number of transfer rows in the books. */
   transfers(): number;
-  /** Counts the rows of transfers after this timestamp. */
+  /** Returns the number of transfer rows after this row timestamp. */
   transfersAfter(row: bigint): number;
   close(): void;
 }
@@ -26,44 +26,56 @@ export interface FollowerOptions {
   readonly unit: number;
   readonly storeFile: string;
   readonly saltKey: Uint8Array;
-  /** One hasher serves all units. */
+  /** The SHA-256 hasher, shared by all units. */
   readonly hasher: Hasher;
   /**
-   * The first verifier key of the log, with which `AuditStore` tells its own file from one of
-   * another secret.
+   * The log's first public key, by which `AuditStore` detects a file that was made with another
+   * secret.
    */
   readonly firstKey: string;
   readonly openBooks: () => FollowedBooks;
-  /** The follower holds a commit that it was given no more. */
+  /**
+   * Called when a commit passed to `committed` is no longer needed, so that its memory can be
+   * reused.
+   */
   readonly release: (commit: Commit) => void;
   readonly nowMs: () => number;
-  /** A leader takes no more transfers while its log is behind by more than this. */
+  /**
+   * Backpressure limit: a leader accepts no more transfers while its audit log is behind by more
+   * than this number of them.
+   */
   readonly lagMax: number;
-  /** Tells whether more threads want a core than there are cores. */
+  /** Whether the machine has more runnable threads than cores. */
   readonly isCrowded: () => boolean;
-  /** The whole store is checked within this time, or never with 0. */
+  /** Period within which the whole store is checked for corruption. 0 disables periodic checks. */
   readonly checkMs: number;
-  /** The books are corrupt, or the store was and is being rebuilt. */
+  /** Called when the books are corrupt, or when the store was corrupt and is being rebuilt. */
   readonly found: (finding: Finding) => void;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
 
 /**
- * The thread takes this many records at a time. That takes about 10 ms, in which it answers nobody.
+ * Records hashed in one step. That takes about 10 ms, during which the thread serves no requests.
  */
 const RECORDS_AT_ONCE = 4_096;
-/** Each step of a seal hashes the tops of the trees again, which smaller ones would not be worth. */
+/**
+ * Limits on the accounts hashed in one step of an epoch seal. Each step rehashes the tops of the
+ * trees, so smaller steps would be wasteful.
+ */
 const ACCOUNTS_AT_ONCE = { min: 128, max: 4_096 };
-/** An error such as a full disk is waited out for this long. */
+/** Delay before retrying after an error, such as a full disk. */
 const RETRY_MS = 2_000;
-/** A rebuild that fails is begun again at most this often, for the cause may not be the store. */
+/**
+ * Minimum interval between restarts of a rebuild that keeps failing, because the store may not be
+ * the cause.
+ */
 const REMAKE_MS = 600_000;
-/** A store that had nothing to delete is asked again after this time. */
+/** Delay before a store that had nothing to delete is checked again. */
 const SHRINK_CHECK_MS = 10_000;
 
 /**
- * Keeps the audit log of one unit level with its books. After any error it tries again from what is
- * stored, and it makes a damaged store anew.
+ * Keeps one unit's audit log caught up with its books. After an error it resumes from what is
+ * stored, and it rebuilds a corrupt store.
  */
 export class Follower {
   readonly checker: StoreChecker;
@@ -71,26 +83,34 @@ export class Follower {
   readonly #recent: RecentCommits;
   #open: { readonly store: AuditStore; readonly log: UnitLog } | null = null;
   #books: FollowedBooks | null = null;
-  /** Counts the transfers that are in the log. */
+  /** Number of transfers that are in the audit log. */
   #transfers = 0;
   #behind = 0;
   #lagMs = 0;
-  /** The books have had so many transfers since this time. */
+  /** The books' number of transfers, and when it last changed. */
   #booked = { transfers: 0, sinceMs: 0 };
   #sealBeganMs = 0;
-  /** The log has been compared with its newest checkpoint since it was opened. */
+  /** Whether the log has been verified against its newest checkpoint since it was opened. */
   #isCompared = false;
   #areBooksUsable = true;
   #hasNews = true;
   #wasLevel = false;
-  /** The time of the last failure, or null if none came since. */
+  /** Time of the last failure, or null once a retry has begun. */
   #failedMs: number | null = null;
-  /** A retry begins at the last seal, and the error is over only once it has come further than this. */
+  /**
+   * The largest log size at which a failure occurred. A retry starts at the last seal, so the error
+   * is cleared only beyond this size, or once the log is caught up.
+   */
   #failedSize = 0;
   #error = '';
-  /** The store was removed at this time, and the new one has not been level with the books yet. */
+  /**
+   * When the store was removed for a rebuild. Reset to -Infinity once the new store has caught up.
+   */
   #remadeMs = Number.NEGATIVE_INFINITY;
-  /** The same refusal twice would mean that starting at the base has not helped. */
+  /**
+   * Message of the last `archived` error. The same one twice means that restarting at the archive
+   * horizon did not help.
+   */
   #archived = '';
   #shrunkMs = Number.NEGATIVE_INFINITY;
 
@@ -100,7 +120,7 @@ export class Follower {
     this.#recent = new RecentCommits(options.release);
   }
 
-  /** The log is null until it is open, and while it can't be opened. */
+  /** The open log and its store. Null before it is opened, and while it can't be opened. */
   get open(): { readonly store: AuditStore; readonly log: UnitLog } | null {
     return this.#open;
   }
@@ -120,12 +140,15 @@ export class Follower {
     };
   }
 
-  /** True until the log is level with the books. */
+  /** Whether the books may have records that the audit log has not taken in yet. */
   get hasNews(): boolean {
     return this.#hasNews;
   }
 
-  /** The books were replaced, or wait for that. What was read since the last seal is dropped. */
+  /**
+   * Reports that the books were replaced, or (with `areUsable` false) await replacement. What was
+   * read since the last seal is discarded.
+   */
   booksChanged(areUsable: boolean): void {
     this.close();
     this.#areBooksUsable = areUsable;
@@ -135,10 +158,11 @@ export class Follower {
     this.#failedMs = null;
   }
 
-  /** Takes one step of the check. Gives false if none is due. */
+  /** Runs one step of the store's background check for corruption. Returns false if none is due. */
   check(): boolean {
     if (this.#open === null || !this.#wasLevel) return false;
-    // After a power cut the books lack signed records until the unit has a leader again.
+    // After a power cut, signed records are missing from the books until the unit has a leader
+    // again.
     if (this.#open.log.size < this.#open.store.checkpointSize) return false;
     try {
       return this.checker.step((store) => {
@@ -152,14 +176,14 @@ export class Follower {
     }
   }
 
-  /** Tells that the books have new commits. */
+  /** Reports that the books have new commits. */
   news(): void {
     this.#hasNews = true;
   }
 
   /**
-   * Tells of a new commit, with its rows. A log that is far behind or stands still does not keep
-   * them, for it would take the room of all other units for long.
+   * Reports a new commit, with its rows. A log that has not caught up yet or is stalled releases
+   * them at once, because it would tie up the buffer that all units share.
    */
   committed(commit: Commit): void {
     if (this.#wasLevel && this.#error === '') this.#recent.add(commit);
@@ -168,8 +192,9 @@ export class Follower {
   }
 
   /**
-   * Takes in some more records. Gives true if there may be more at once. A seal that is spread out
-   * continues only when this is called again, with or without news.
+   * Does one step: hashes more records, or continues an epoch seal. Returns true if more can be
+   * done immediately. A paced seal continues only when this is called again, even without new
+   * commits.
    */
   work(): boolean {
     const damage = this.#open?.store.damage ?? null;
@@ -188,7 +213,10 @@ export class Follower {
     return this.#hasNews && this.#failedMs === null;
   }
 
-  /** Deletes a little of what the store needs no more. Gives false if there was nothing. */
+  /**
+   * Deletes a little of the data that the store no longer needs. Returns false if there was nothing
+   * to delete.
+   */
   shrink(): boolean {
     const nowMs = this.#options.nowMs();
     if (this.#open === null || Math.abs(nowMs - this.#shrunkMs) < SHRINK_CHECK_MS) return false;
@@ -206,7 +234,10 @@ export class Follower {
     return false;
   }
 
-  /** Nothing is signed before the log has reached its newest checkpoint, whose root it must have. */
+  /**
+   * Once the log has reached its newest checkpoint, verifies that the roots match. Nothing is
+   * signed before that.
+   */
   #compare(): void {
     const { store, log } = this.#open!;
     if (this.#isCompared || log.size < store.checkpointSize) return;
@@ -215,12 +246,15 @@ export class Follower {
   }
 
   #isPausing(): boolean {
-    // Somebody may set the clock forward or back.
+    // The clock may be set forward or back.
     const sinceMs = Math.abs(this.#options.nowMs() - (this.#failedMs ?? Number.NEGATIVE_INFINITY));
     return sinceMs < RETRY_MS;
   }
 
-  /** Gives true if there is more. */
+  /**
+   * Appends the next batch of records, opening the store if necessary. Returns true if there may be
+   * more.
+   */
   #follow(): boolean {
     this.#failedMs = null;
     const { openBooks, nowMs } = this.#options;
@@ -237,13 +271,17 @@ export class Follower {
     if (log.openSeal !== null) this.#sealBeganMs = nowMs();
     // Only the books know whether anything follows a commit.
     if (isMore || recent !== null) return true;
-    // Empty books may be about to be replaced by a copy, which the log would take long to follow.
+    // Empty books may be about to be replaced by a snapshot, which the log would take long to catch
+    // up with.
     this.#wasLevel = log.size > 0;
     this.#remadeMs = Number.NEGATIVE_INFINITY;
     return false;
   }
 
-  /** Gives false while the seal is ahead of its pace. */
+  /**
+   * Hashes the accounts of the unfinished epoch seal that are due. Returns false if the seal is
+   * ahead of its pace.
+   */
   #continueSeal(log: UnitLog): boolean {
     const { nowMs, lagMax, isCrowded } = this.#options;
     const { timestamp, accounts, hashed } = log.openSeal!;
@@ -252,7 +290,7 @@ export class Follower {
     const due = accountsDue({
       accounts,
       waitedMs: Math.max(0, this.#sealBeganMs - Number(timestamp / 1_000_000n)),
-      // A clock that is set back must not hold the seal up.
+      // A clock that is set back must not delay the seal.
       elapsedMs: Math.abs(nowMs() - this.#sealBeganMs),
       behind: this.#behind,
       quietMs: nowMs() - this.#booked.sinceMs,

@@ -1,21 +1,26 @@
-/** The state of one log on this server. Log 0 is the log of epochs. */
+/**
+ * The state of one audit log on this server. Log 0 is the log of epochs, and log n belongs to unit
+ * n.
+ */
 export interface LogProgress {
   readonly log: number;
   readonly size: number;
-  /** The size of the log with its newest seal. */
+  /** Number of leaves up to and including the newest epoch seal. */
   readonly sealedSize: number;
-  /** The newest checkpoint covers this many leaves. */
+  /** Number of leaves that the newest signed checkpoint covers. */
   readonly checkpointSize: number;
-  /** Counts the transfers that the books have and the log lacks. */
+  /** Number of transfers that are in the books, but not yet in the audit log. */
   readonly behind: number;
-  /** The age of the records that the log takes in, or 0 if it is level with the books. */
+  /**
+   * Age of the records that the audit log is processing, or 0 if it is caught up with the books.
+   */
   readonly lagMs: number;
-  /** The log has been level with books that hold records at some time since it was opened. */
+  /** Whether the audit log has caught up with non-empty books at some time since it was opened. */
   readonly wasLevel: boolean;
-  /** Another server has another root for this log. */
+  /** Whether another server has computed a different Merkle root for this log. */
   readonly differs: boolean;
-  /** The wall time at which the last check of the store ended, or 0. */
+  /** Wall-clock time at which the store's last check for corruption ended, or 0 if none has. */
   readonly checkedMs: number;
-  /** An empty text means that all is well. */
+  /** The error that has stalled the log, or '' if there is none. */
   readonly error: string;
 }

@@ -12,7 +12,10 @@ import { assertSound, isSame, unlessBehind } from './damage.ts';
 import { assertLeaf, assertMark, entriesOf, type LogWithBooks } from './entries.ts';
 import type { StoredSeal } from './store.ts';
 
-/** Does what `sealOf` does, and compares every column with the log's hashes or with the books. */
+/**
+ * Returns the stored seal of an epoch, or null, after verifying every column against the log's
+ * hashes or the books. Throws `audit_damaged` on a mismatch.
+ */
 export function provedSeal(log: LogWithBooks, epoch: number): StoredSeal | null {
   const { store } = log;
   const base = store.base();
@@ -40,7 +43,10 @@ export function provedSeal(log: LogWithBooks, epoch: number): StoredSeal | null 
   return seal;
 }
 
-/** No hash covers the generation of the key, so this reads the records since the seal before. */
+/**
+ * Verifies a stored seal's key generation, which no hash covers, by reading the records since the
+ * previous seal. Yields after each batch.
+ */
 export function* checkGeneration(log: LogWithBooks, seal: StoredSeal): Generator<undefined> {
   const before = sealBefore(log, seal);
   let { generation } = before;

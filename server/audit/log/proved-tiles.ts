@@ -5,25 +5,32 @@ import { HASH_BYTES } from '../../../ledger/audit-layout.ts';
 import { assertSound, isSame } from './damage.ts';
 import { TileStore } from './tile-store.ts';
 
-/** At most so many proved tiles stay in memory, which take 512 KiB. */
+/** Maximum number of verified tiles (256 hashes each) in the cache, which then takes 512 KiB. */
 const TILES_MAX = 64;
 
 /**
- * Reads a store's hashes, and throws `audit_damaged` unless they lead to the root of a checkpoint.
- * Those that no checkpoint covers yet are in no export, and are given as they are.
+ * Reads an audit store's Merkle hashes, and throws `audit_damaged` unless they lead to the root of
+ * a signed checkpoint. Hashes that no checkpoint covers yet are in no export, and are returned
+ * unverified.
  */
 export class ProvedTiles extends TileStore {
-  /** Gives the head of a checkpoint with at least so many leaves. */
+  /**
+   * Returns the size and root of a checkpoint with at least `size` leaves, or null if there is
+   * none.
+   */
   signedOver: (size: number) => TreeHead | null = () => null;
   #size = 0;
-  /** The incomplete tile of each level at that size. Together they make the root. */
+  /**
+   * The incomplete last tile of each level, for a tree of `#size` leaves. Together they determine
+   * the root.
+   */
   #edge: Uint8Array[] = [];
   readonly #proved = new Map<string, Uint8Array>();
 
   override read(level: number, index: number, count: number): Uint8Array {
     const number = Math.floor(index / TILE_HASHES);
     const key = `${level}/${number}`;
-    // The books have checksums for their base.
+    // The base's tiles are protected by the books' checksums.
     const known = this.#proved.get(key) ?? this.baseTile(level, number);
     const some = known && hashesIn(known, index, count);
     if (some?.length === count * HASH_BYTES) return some;

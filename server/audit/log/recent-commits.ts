@@ -12,12 +12,16 @@ import {
 import { readU64 } from '../../../ledger/words.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
 
-/** A thread has one batch in hand at a time, so all units write theirs into the same memory. */
+/**
+ * Scratch buffer for a batch of records, shared by all units because the thread processes one batch
+ * at a time.
+ */
 let room = new Uint32Array(0);
 
 /**
- * Holds commits of one unit until its audit log has taken them in, which saves reading them back.
- * Any may be missing or late, so the books alone say which record comes next.
+ * Caches one unit's recent commits until its audit log has hashed them, which saves reading them
+ * back from the books. Any commit may be missing or late, so only the books decide which record
+ * comes next.
  */
 export class RecentCommits {
   readonly #commits: Commit[] = [];
@@ -27,14 +31,15 @@ export class RecentCommits {
     this.#release = release;
   }
 
-  /** Commits must come in the order in which the books got them. */
+  /** Adds a commit. Commits must be added in the order in which they were written to the books. */
   add(commit: Commit): void {
     this.#commits.push(commit);
   }
 
   /**
-   * Gives what the books would, but only up to the end of a commit, or null if the next record is
-   * not here. Drops the commits before the cursor. A batch is good until the next read of any unit.
+   * Returns the records after the cursor as the books would, but only up to the end of one commit,
+   * or null if the next record is not cached. Releases the commits before the cursor. The batch is
+   * valid until the next read of any unit.
    */
   read(books: AuditSource, after: AuditCursor, limit: number): AuditBatch | null {
     while (this.#commits.length > 0 && sizeOf(restOf(this.#commits[0]!, after)) === 0) {
@@ -53,7 +58,9 @@ export class RecentCommits {
   }
 }
 
-/** A cursor that has passed a record of a commit has passed all records of earlier ones. */
+/**
+ * Whether the cursor has passed a record of the commit, and hence all records of earlier commits.
+ */
 function hasBegun(commit: Commit, cursor: AuditCursor): boolean {
   return sizeOf(restOf(commit, cursor)) < sizeOf(commit);
 }
@@ -70,7 +77,9 @@ function restOf({ rows, requested, events }: Commit, { row, event }: AuditCursor
   };
 }
 
-/** The rows ascend by the u64 at `keyWord`. */
+/**
+ * Returns the rows whose u64 at offset `keyWord` is greater than `key`. The rows must ascend by it.
+ */
 function rowsAfter(rows: Uint32Array, rowWords: number, keyWord: number, key: bigint): Uint32Array {
   let from = 0;
   let end = rows.length / rowWords;

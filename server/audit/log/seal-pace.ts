@@ -1,34 +1,50 @@
-// A seal hashes every account that has changed since the last one. On a crowded machine that burst
-// would keep customers waiting, whatever the thread's priority, so it is spread over some seconds.
+// Pacing of epoch seals. A seal hashes every account that has changed since the previous one. With
+// all cores busy, that burst would delay transfers whatever the thread's priority, so it is spread
+// over several seconds.
 
-/** A seal with fewer accounts is over before it matters. */
+/** An epoch seal with fewer changed accounts is hashed at once, without pacing. */
 export const PACED_ACCOUNTS_MIN = 4_096;
-/** Checkpoints, exports and backups wait for a seal, so its last step comes when it is this old. */
+/**
+ * Age at which a paced epoch seal must be fully hashed, because checkpoints, exports and backups
+ * wait for it.
+ */
 export const PACED_MS_MAX = 10_000;
-/** The seal is done at the latest when so many transfers wait behind it. */
+/** Backlog of transfers at which a paced epoch seal must be fully hashed. */
 const PACED_BEHIND_MAX = 16_384;
 
 const ACCOUNTS_A_MS_MIN = 2;
-/** The books of a busy unit get a commit at least every 2 s, so after this time nobody books. */
+/**
+ * After this time without a new transfer, a unit counts as idle. A busy unit's books get a commit
+ * at least every 2 s.
+ */
 const QUIET_MS = 2_500;
 
+/** The inputs for pacing the hashing of an epoch seal (balance snapshot). */
 export interface SealState {
-  /** The seal has this many accounts to hash. */
+  /** Number of changed accounts that the seal must hash. */
   readonly accounts: number;
-  /** The seal was this old when the log reached it, as behind an earlier one. */
+  /**
+   * Age of the seal when the audit log reached it, for example after waiting for an earlier seal.
+   */
   readonly waitedMs: number;
   readonly elapsedMs: number;
-  /** The books have so many transfers after the seal. */
+  /** Number of transfers in the books that are waiting behind the seal. */
   readonly behind: number;
-  /** The books have got no transfer for this long. */
+  /** Time since the books last got a transfer. */
   readonly quietMs: number;
-  /** A leader takes no more transfers while its log is behind by more than this. */
+  /**
+   * Backpressure limit: a leader accepts no more transfers while its audit log is behind by more
+   * than this number of them.
+   */
   readonly lagMax: number;
-  /** More threads want a core than there are cores. */
+  /** Whether the machine has more runnable threads than cores. */
   readonly isCrowded: boolean;
 }
 
-/** Says how many of a seal's accounts should be hashed by now. */
+/**
+ * Returns how many of an epoch seal's accounts should have been hashed by now. That is all of them,
+ * unless a large seal competes with transfers for the CPU.
+ */
 export function accountsDue(state: SealState): number {
   const { accounts, elapsedMs, behind } = state;
   const pacedMs = PACED_MS_MAX - state.waitedMs;

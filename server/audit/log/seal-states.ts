@@ -20,9 +20,9 @@ import { REGION_ACCOUNTS } from './state-store.ts';
 import type { StoredSeal } from './store.ts';
 
 /**
- * Reads the account states at one seal. If the seal is thinned, even in the middle of reading, they
- * are computed from the last seal before it that has its states. They then take as much memory as the
- * unit's audit log does. Stored states must lead to the seal's root, or this throws `audit_damaged`.
+ * Reads the account states at one epoch seal, and throws `audit_damaged` unless they match the
+ * seal's root. If the seal's states were deleted (thinned), even during the read, they are replayed
+ * from the last earlier seal that has them, which takes as much memory as the unit's audit log.
  */
 export class SealStates {
   readonly seal: StoredSeal;
@@ -35,19 +35,23 @@ export class SealStates {
     this.seal = seal;
   }
 
-  /** Replays a thinned seal, and yields `progress` after each step. Reading would do so in one go. */
+  /**
+   * Does the slow work in steps, yielding `progress` after each: replays the seal if its states
+   * were deleted (thinned), and verifies the roots. A read would otherwise do this in one go.
+   */
   *prepare<T>(progress: T): Generator<T> {
     try {
       yield* this.#replay(progress);
     } catch (error) {
       if ((error as { code?: unknown }).code !== 'archived') throw error;
-      // The books may have taken a base meanwhile, from which the replay now begins.
+      // The books may have adopted a new archive horizon meanwhile, from which the replay now
+      // starts.
       yield* this.#replay(progress);
     }
     yield* this.#proveRoots(progress);
   }
 
-  /** Reads what the store has of the seal's states, a region with each step. */
+  /** Verifies the seal's stored account states, one region of accounts per step. */
   *check(): Generator<undefined> {
     const { store } = this.#log;
     const { epoch, accounts } = this.seal;
@@ -83,7 +87,7 @@ export class SealStates {
     const { epoch, leaf, record } = this.seal;
     const kept = store.keptUpTo(epoch);
     if (this.#replayed !== null || kept === epoch) return;
-    // The store has every hash that the replay computes.
+    // The store already has every hash that the replay computes.
     const hashes: HashStore = { read: (...where) => store.tiles.read(...where), write: () => {} };
     const image = store.image(store.provedSeal(kept));
     const log = new AuditLog({ saltKey, hashes, hasher: new Hasher() }, image);
@@ -100,7 +104,10 @@ export class SealStates {
     }
   }
 
-  /** Gives `SealState.stateRoots`. */
+  /**
+   * Returns the verified subtree roots of the accounts' Merkle tree, one for each SUBTREE_STATES
+   * accounts.
+   */
   roots(): Uint8Array {
     Array.from(this.#proveRoots(null));
     return this.#roots!;
@@ -131,11 +138,14 @@ export class SealStates {
   }
 }
 
-/** Exports read states several times, and seals share most of theirs, so roots are kept by digest. */
+/**
+ * Cache of subtree roots, keyed by a digest of the states. Exports read states several times, and
+ * seals share most of their states.
+ */
 const KNOWN_ROOTS = new Map<string, Uint8Array>();
 const KNOWN_ROOTS_MAX = 4_096;
 
-/** Gives the root of each SUBTREE_STATES of these states. */
+/** Returns the Merkle root of each group of SUBTREE_STATES account states. */
 function rootsOf(states: Uint32Array): Uint8Array {
   const digest = hash('sha256', states, 'base64');
   const known = KNOWN_ROOTS.get(digest);

@@ -8,22 +8,31 @@ import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
 import { wordsOf } from '../../../ledger/words.ts';
 import type { Base } from './base.ts';
 
-/** Accounts form regions by their numbers. All states of a region take 1 MiB. */
+/**
+ * Accounts per region, the range of account numbers whose states are stored together. A full region
+ * takes 1 MiB.
+ */
 export const REGION_ACCOUNTS = 8_192;
-/** A row has all states of its region once so many times as many have changed since the last. */
+/**
+ * A region is written in full, instead of as a delta, once its deltas since the last full row add
+ * up to this multiple of its size.
+ */
 const DUE_TIMES = 2;
-/** Regions fall due together. A seal writes one of them whole, and others only when they are here. */
+/**
+ * The multiple of a region's size at which its deltas force a full row, after the seal has already
+ * written one. Regions fall due together, and this spreads the work.
+ */
 const OVERDUE_TIMES = 3;
 const CHUNK_BYTES = 128 << 10;
-/** One step deletes at most this much, which takes some milliseconds. No row is larger. */
+/** Maximum bytes deleted in one step, which takes a few milliseconds. No row is larger. */
 const REMOVED_BYTES_MAX = 4 << 20;
 const PAGE_BYTES = 4_096;
 
 /**
- * A row has those accounts of a region that changed with a seal: their numbers and their STATE_WORDS.
- * Rows are appended, for a row of each account would rewrite a page for each change. `behind`
- * counts the states since the region's last row with all of them, which ends a reader's way back.
- * If `states` is shorter than its accounts need, it is a frame of Zstandard.
+ * Delta-encoded account states. A row has the accounts of one region (range of account numbers)
+ * that changed at a seal: their numbers and their states. A row per account would rewrite a page
+ * for each change. `behind` counts the states written since the region's last full row, where a
+ * reader can stop. If `states` is shorter than its accounts need, it is a Zstandard frame.
  */
 export const STATES_TABLE = `CREATE TABLE states (
     region INTEGER NOT NULL,
@@ -39,8 +48,8 @@ const ADD = 'INSERT OR REPLACE INTO states VALUES (?, ?, ?, ?, ?)';
 const HAS_TABLE = `SELECT 1 FROM sqlite_schema WHERE name = 'states'`;
 
 /**
- * Reads what a file's first version stores. It gives one row for each account, which is null if the
- * account has no state. A statement for each account would take seven times as long.
+ * Reads account states from the table of store version 1. Returns one row per account, which is
+ * null if the account has no state. A statement per account would take 7 times as long.
  */
 const SINGLE_STATES = `
   WITH RECURSIVE wanted (number) AS (
@@ -51,20 +60,30 @@ const SINGLE_STATES = `
   FROM wanted
 `;
 
-/** Keeps the states of a unit's accounts at each of its seals. */
+/**
+ * Stores the states of a unit's accounts at each epoch seal, as deltas with periodic full copies.
+ */
 export class StateStore {
   readonly #database: Database;
   readonly #base: () => Base | null;
-  /** The table may come into being while the file is open, so these are prepared late. */
+  /**
+   * Statements for writing. They are prepared lazily, because an upgrade may create the table while
+   * the file is open.
+   */
   #writing: { readonly behind: Statement; readonly add: Statement } | null = null;
 
-  /** Rows up to the seal of the books' base are never read, for they may be stale or half deleted. */
+  /**
+   * `base` returns the books' current base (their state at the archive horizon). Rows up to its
+   * seal are never read, because they may be stale or half deleted.
+   */
   constructor(database: Database, base: () => Base | null = () => null) {
     this.#database = database;
     this.#base = base;
   }
 
-  /** The unit has `count` accounts at this seal. */
+  /**
+   * Stores the states that changed at the seal of `epoch`, at which the unit has `count` accounts.
+   */
   add(epoch: number, count: number, changed: Iterable<StateChunk>, compresses: boolean): void {
     if (this.#hasTable()) this.#append(epoch, count, changed, compresses ? compressed : bytesOf);
     else this.#addSingly(epoch, changed);
@@ -112,7 +131,10 @@ export class StateStore {
     }
   }
 
-  /** Gives the states of a region at the seal of an epoch, at which the unit has `count` accounts. */
+  /**
+   * Returns the states of all accounts in region `number` at the seal of `epoch`, at which the unit
+   * has `count` accounts.
+   */
   at(epoch: number, count: number, number: number): Uint32Array {
     const region = new Region(number, sizeOf(number, count));
     this.#complete(region, epoch);
@@ -120,15 +142,15 @@ export class StateStore {
   }
 
   /**
-   * Merges a region's rows of the epochs (after, epoch] into one at `epoch`, and deletes some of the
-   * others. Gives true if it must be called again.
+   * Compacts a region's rows of the epochs (after, epoch] into one row at `epoch`, and deletes some
+   * of the others. Returns true if it must be called again.
    */
   thin(number: number, after: number, epoch: number, count: number): boolean {
     const sql = `SELECT epoch, behind ${NEWEST_FIRST} LIMIT 2`;
     const rows = this.#database.prepare(sql).raw().all(number, epoch) as [number, number][];
     if (rows.length === 0 || rows[0]![0] <= after) return false;
     const [newest, behind] = rows[0]!;
-    // A merged row that is not whole is merged again in each step, with the same result.
+    // A merged row that is not a full row is merged again in each step, with the same result.
     if (newest < epoch || (behind > 0 && (rows[1]?.[0] ?? 0) > after)) {
       const region = new Region(number, sizeOf(number, count));
       this.#collect(region, after, epoch);
@@ -146,7 +168,10 @@ export class StateStore {
     return this.remove(number, after, epoch);
   }
 
-  /** Deletes the oldest rows of a region between two epochs. Gives true if there may be more. */
+  /**
+   * Deletes up to a few MiB of a region's oldest rows strictly between 2 epochs. Returns true if
+   * there may be more.
+   */
   remove(number: number, after: number, before: number): boolean {
     const which = 'FROM states WHERE region = ? AND epoch > ? AND epoch < ?';
     const sizes = this.#database.prepare(`SELECT epoch, length(states) ${which} ORDER BY epoch`);
@@ -161,7 +186,7 @@ export class StateStore {
     return end < before;
   }
 
-  /** Fills the region from its rows of the epochs (after, epoch]. */
+  /** Fills the region from its rows of the epochs (after, epoch], newest first. */
   #collect(region: Region, after: number, epoch: number): void {
     const sql = `SELECT accounts, states FROM states
       WHERE region = ? AND epoch > ? AND epoch <= ? ORDER BY epoch DESC`;
@@ -197,7 +222,10 @@ export class StateStore {
   }
 }
 
-/** Collects the states of a region from the newest change back, so the first of each stays. */
+/**
+ * Assembles the account states of one region (range of account numbers) from deltas, newest first,
+ * so the first state seen for each account wins.
+ */
 class Region {
   readonly number: number;
   readonly first: number;
@@ -219,7 +247,9 @@ class Region {
     return this.#filled[place] === 1;
   }
 
-  /** Moves the states that were found to the front, after which the region is of no further use. */
+  /**
+   * Returns the states that were found. Compacts them in place, after which the region is unusable.
+   */
   filled(): StateChunk {
     const accounts = new Uint32Array(this.size - this.missing);
     for (let place = 0, i = 0; i < accounts.length; place += 1) {
@@ -242,14 +272,20 @@ class Region {
   }
 }
 
-/** Balances and ids are mostly zeros. */
+/**
+ * Compresses account states with Zstandard, unless that is no smaller. Balances and ids are mostly
+ * zeros.
+ */
 function compressed(states: Uint32Array): Uint8Array {
   const params = { [constants.ZSTD_c_compressionLevel]: 1 };
   const frame = zstdCompressSync(bytesOf(states), { params, chunkSize: CHUNK_BYTES });
   return frame.length < states.byteLength ? frame : bytesOf(states);
 }
 
-/** Gives null unless the blob holds this many bytes. */
+/**
+ * Decompresses a blob of account states if necessary. Returns null unless the result has exactly
+ * `bytes` bytes.
+ */
 function expanded(blob: Buffer, bytes: number): Buffer | null {
   if (blob.length === bytes) return blob;
   try {
@@ -268,7 +304,10 @@ function sizeOf(region: number, count: number): number {
   return Math.min(count - region * REGION_ACCOUNTS, REGION_ACCOUNTS);
 }
 
-/** Cuts chunks anew, so that each has all changes of one region. It is good until the next one. */
+/**
+ * Regroups changed states so that each chunk has all changes of one region of accounts. A chunk is
+ * valid until the next is read.
+ */
 function* byRegion(changed: Iterable<StateChunk>): Generator<StateChunk> {
   let length = 0;
   const taken = (): StateChunk => ({
@@ -298,6 +337,9 @@ function endOfRegion(accounts: Uint32Array, from: number): number {
   return end;
 }
 
-/** All stores of a thread share these, for a seal is added without a pause. */
+/**
+ * Scratch buffers that all stores of a thread share, which is safe because a seal is added
+ * synchronously.
+ */
 const ACCOUNTS = new Uint32Array(REGION_ACCOUNTS);
 const STATES = new Uint32Array(REGION_ACCOUNTS * STATE_WORDS);

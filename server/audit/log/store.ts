@@ -26,14 +26,20 @@ import { keptUpTo, THINNED_TABLE, thin } from './thinning.ts';
 import { TileStore } from './tile-store.ts';
 import { TRIMMED_TABLE, trim } from './trimming.ts';
 
-/** A file of an unknown version is made anew from the books. */
+/**
+ * Format versions of an audit store's SQLite file. A file of an unknown version is rebuilt from the
+ * books.
+ */
 export const StoreVersion = {
   first: 1,
-  /** The table `states` is added. */
+  /** Adds the table `states`, which stores account states by ranges of accounts (regions). */
   regions: 2,
-  /** Most leaves are not stored (tile-store.ts), and states are compressed. */
+  /** Most leaf hashes are not stored, and account states are compressed. */
   compact: 3,
-  /** Old seals may lack their states (thinning.ts), and all behind a base may be gone (trimming.ts). */
+  /**
+   * Old seals may have no account states (thinning), and everything before the archive horizon may
+   * be deleted (trimming).
+   */
   thinned: 4,
 } as const;
 export type StoreVersion = (typeof StoreVersion)[keyof typeof StoreVersion];
@@ -42,27 +48,28 @@ export const CHECKED_END = '-checked';
 const FILE_ENDS = ['', '-wal', '-shm', CHECKED_END];
 const CACHE_KIB = 2 * 1_024;
 /**
- * The WAL is synced and copied into the file at 1 MiB. The log's syncs wait behind whatever the
- * kernel has yet to write, and it may write that of all units at once.
+ * SQLite's WAL is checkpointed at 1 MiB. It is kept small because the Raft log's syncs wait behind
+ * the kernel's pending writes, which may come from all units at once.
  */
 const WAL_PAGES = 256;
-/** A WAL that a large seal has made longer is cut back to this size. */
+/** Size to which SQLite's WAL is truncated after a large seal has grown it. */
 const WAL_BYTES_KEPT = 4 << 20;
 
 /**
- * - log: the first key of the log, as C2SP's vkey. With another secret nothing in the file would be
- *   right.
- * - tile: hashes of 32 bytes, 256 in a full tile. Level 0 has the leaves, and hash n of level l + 1
- *   is the root of tile n of level l. From version 3 on, tiles of leaves are added only where a seal
- *   or its first checkpoint ends, so that the proofs of seals need no books. Keeping all leaves would
- *   take 32 bytes a row forever; the proof of one transfer rehashes its rows instead.
- * - mark: the place in the books where the records from leaf `leaf` on begin, noted now and then.
- * - state: the STATE_WORDS of an account at the seals from `epoch` on, up to its next row. Only
- *   version 1 writes them here (state-store.ts).
+ * The schema of an audit store, at version 1:
+ * - log: the log's first public key, as a C2SP vkey. With another secret, nothing in the file would
+ *   be valid.
+ * - tile: 32-byte hashes, 256 per full tile. Level 0 has the leaves, and hash n of level l + 1 is
+ *   the root of tile n of level l. From version 3 on, a tile of leaves is stored only where a seal
+ *   or its first checkpoint ends, so that seals can be proved without the books. All leaves would
+ *   take 32 bytes per row forever, so the proof of a transfer rehashes its rows instead.
+ * - mark: a sparse index from a leaf to the position in the books where its record is read.
+ * - state: an account's state at the seals from `epoch` until its next row. Only version 1 writes
+ *   it.
  * - seal: the fields of `SealState`, and the generation of the log's key at the seal.
- * - checkpoint: cosigned checkpoints. The newest ones stay, and the first one that covers each
- *   seal. No hash covers the signatures, so `timestamp` holds a checksum, which is negative. Older
- *   releases write a time there, and never read it.
+ * - checkpoint: cosigned checkpoints: the newest ones, and the first that covers each seal. No hash
+ *   covers the signatures, so `timestamp` holds a negative checksum. Older releases write a time
+ *   there, and never read it.
  */
 const TABLES = `
   CREATE TABLE log (key TEXT NOT NULL) STRICT;
@@ -102,10 +109,17 @@ const TABLES = `
   ) STRICT;
 `;
 
-/** A seal that has its states has `SealState.stateRoots` here, unless it is older than the table. */
+/**
+ * Subtree roots of the accounts' Merkle tree (`SealState.stateRoots`), for each seal whose states
+ * are stored, except seals older than this table.
+ */
 const ROOTS_TABLE =
   'CREATE TABLE state_roots (epoch INTEGER PRIMARY KEY, hashes BLOB NOT NULL) STRICT';
 
+/**
+ * An entry of the audit store's sparse index: reading the books after `cursor` returns the records
+ * from leaf `leaf` on.
+ */
 export interface Mark {
   readonly leaf: number;
   readonly cursor: AuditCursor;
@@ -113,16 +127,16 @@ export interface Mark {
 
 export interface StoredSeal {
   readonly epoch: number;
-  /** The epoch of the seal before. This seal covers all epochs after that one. */
+  /** The previous seal's epoch. This seal serves for every epoch after it, up to `epoch`. */
   readonly after: number;
   readonly leaf: number;
   readonly timestamp: bigint;
   readonly accounts: number;
-  /** The place in the books behind the seal. */
+  /** The position in the books just after the seal. */
   readonly cursor: AuditCursor;
-  /** The generation of the log's key at the seal. */
+  /** The generation of the log's signing key at the seal. */
   readonly generation: number;
-  /** The record has AUDIT_RECORD_WORDS. */
+  /** The seal's audit record, AUDIT_RECORD_WORDS long. */
   readonly record: Uint32Array;
   readonly content: Uint32Array;
 }
@@ -132,7 +146,7 @@ export interface StoredCheckpoint {
   readonly note: string;
 }
 
-/** Log 0 is the log of epochs, and each other log belongs to the unit with its number. */
+/** The log number of the log of epochs. Every other audit log has the number of its unit. */
 export const EPOCHS_LOG = 0;
 
 export function storeFile(dataDir: string, log: number): string {
@@ -140,17 +154,26 @@ export function storeFile(dataDir: string, log: number): string {
 }
 
 /**
- * Stores one audit log of a server. Everything in it follows from the books, except for
- * checkpoints, which other servers have too. A file that is lost or damaged can therefore be made
- * again.
+ * The SQLite file of one audit log on a server: hashes, seals, account states and checkpoints.
+ * Everything in it is derived from the books, except for checkpoints, which other servers have too.
+ * So a lost or corrupt file can be rebuilt.
  */
 export class AuditStore {
   readonly tiles: TileStore;
-  /** Gives the base of the books as it is now (`attachBooks`). */
+  /**
+   * Returns the books' current base (what they keep of archived records), or null if nothing is
+   * archived. Set by `attachBooks`.
+   */
   base: () => Base | null = () => null;
-  /** Does what `sealOf` does. A reader with the books sets it to `provedSeal`. */
+  /**
+   * Returns the seal of an epoch, or null. It is unverified by default, and a reader that has the
+   * books replaces it by a function that verifies.
+   */
   provedSeal: (epoch: number) => StoredSeal | null = (epoch) => this.sealOf(epoch);
-  /** The writer rebuilds a store once this says what is wrong with it. */
+  /**
+   * Description of the corruption found in this store, or null. Once it is set, the writer rebuilds
+   * the store.
+   */
   damage: string | null = null;
   readonly #firstKey: string;
   readonly #database: Database;
@@ -178,7 +201,7 @@ export class AuditStore {
     this.#version = versionOf(database);
     this.tiles.storesAllLeaves = this.#version < StoreVersion.compact;
     this.#addMark = database.prepare('INSERT OR REPLACE INTO mark VALUES (?, ?, ?)');
-    // Servers with many units keep hundreds of checkpoints a second, so these statements are
+    // Servers with many units store hundreds of checkpoints a second, so these statements are
     // prepared once.
     const newest = 'SELECT * FROM checkpoint ORDER BY size DESC LIMIT 1';
     this.#newestCheckpoint = database.prepare(newest);
@@ -192,8 +215,9 @@ export class AuditStore {
   }
 
   /**
-   * Makes the file if there is none, or one of an unknown version. `firstKey` is the log's first
-   * verifier key. Throws `other_secret` if the file was made with another one.
+   * Opens the store for writing. Creates the file if it is missing, and replaces one of an unknown
+   * version. `firstKey` is the log's first public key. Throws `other_secret` if the file was made
+   * with another one.
    */
   static openToWrite(file: string, firstKey: string): AuditStore {
     mkdirSync(dirname(file), { recursive: true });
@@ -218,7 +242,7 @@ export class AuditStore {
       database.pragma(`user_version = ${StoreVersion.first}`);
     });
     if (version === 0) create.immediate();
-    // SQLite syncs only at checkpoints of the WAL.
+    // SQLite then syncs only at WAL checkpoints.
     database.pragma('synchronous = NORMAL');
     database.pragma(`wal_autocheckpoint = ${WAL_PAGES}`);
     database.pragma(`journal_size_limit = ${WAL_BYTES_KEPT}`);
@@ -226,8 +250,8 @@ export class AuditStore {
   }
 
   /**
-   * Opens the file for exports and proofs, even while a server writes it. Throws `other_secret`,
-   * and `other_release` if the file has an unknown version.
+   * Opens the store read-only for exports and proofs, even while a server writes it. Throws
+   * `other_secret` if it was made with another key, and `other_release` if its version is unknown.
    */
   static openToRead(
     file: string,
@@ -251,7 +275,10 @@ export class AuditStore {
     return tiles;
   }
 
-  /** Runs work on behalf of others. Damage that it meets is noted, and is `unavailable` to them. */
+  /**
+   * Runs a request's `work`. If that finds the store corrupt, marks the store for a rebuild and
+   * throws `unavailable`.
+   */
   guarded<T>(work: () => T): T {
     try {
       return work();
@@ -262,7 +289,10 @@ export class AuditStore {
     }
   }
 
-  /** Gives the stored entry of an epoch. Throws `audit_damaged` unless it fits its leaf. */
+  /**
+   * Returns the stored entry of an epoch, or null. Throws `audit_damaged` unless it matches its
+   * leaf hash.
+   */
   provedEntry(epoch: number): Uint8Array | null {
     const entry = this.entries.of(epoch);
     const fits = entry === null || isSame(leafHash(entry), this.tiles.read(0, epoch - 1, 1));
@@ -270,14 +300,17 @@ export class AuditStore {
     return entry;
   }
 
-  /** Throws `audit_damaged` unless the hashes have the root of a checkpoint after the base. */
+  /**
+   * Throws `audit_damaged` unless the stored hashes yield the checkpoint's root. Ignores null, and
+   * checkpoints before the archive horizon.
+   */
   assertLeadsTo(checkpoint: StoredCheckpoint | null): void {
     if (checkpoint === null || checkpoint.size < this.firstMark().leaf) return;
     const { size, root } = signedHead(checkpoint);
     assertSound(isSame(rootAt(this.tiles, size), root), `checkpoint ${size} has another root`);
   }
 
-  /** Only the log of epochs has these. */
+  /** The table of entries, which only the log of epochs uses. */
   get entries(): EpochEntries {
     this.#entries ??= new EpochEntries(this.#database);
     return this.#entries;
@@ -288,8 +321,9 @@ export class AuditStore {
   }
 
   /**
-   * Takes the file to this version unless it is that far, and rewrites no row. The server must be
-   * unable to go back to a release without it, which would remove the file with all its checkpoints.
+   * Upgrades the file to `version` if it is older, without rewriting any row. Call it only once a
+   * downgrade is impossible: a release that does not know the version would delete the file with
+   * all its checkpoints.
    */
   upgrade(version: StoreVersion): void {
     if (version <= this.#version) return;
@@ -303,7 +337,7 @@ export class AuditStore {
     this.tiles.storesAllLeaves = version < StoreVersion.compact;
   }
 
-  /** Keeps either all or nothing of what `work` writes. */
+  /** Runs `work` in a write transaction, and resets the cached state if it is rolled back. */
   transaction<T>(work: () => T): T {
     try {
       return this.#inTransaction.immediate(work) as T;
@@ -315,14 +349,14 @@ export class AuditStore {
     }
   }
 
-  /** Gives `work` one state of the file for all its reads. */
+  /** Runs `work` in a read transaction, so that all its reads see one state of the file. */
   snapshot<T>(work: () => T): T {
     return this.#inTransaction.deferred(work) as T;
   }
 
   /**
-   * Gives the root over the first `size` leaves. The last root is kept, because a checkpoint is
-   * offered, signed and stored with the same one.
+   * Returns the Merkle root over the first `size` leaves. The last result is cached, because a
+   * checkpoint is offered, signed and stored with the same root.
    */
   rootAt(size: number): Uint8Array {
     if (this.#newestRoot.size !== size) this.#newestRoot = { size, root: rootAt(this.tiles, size) };
@@ -333,7 +367,10 @@ export class AuditStore {
     this.#addMark.run(leaf, row, event);
   }
 
-  /** Gives the last mark at or before a leaf, or else the beginning of the books. */
+  /**
+   * Returns the last stored read position (mark) at or before `leaf`, or else the start of the
+   * books. Throws `archived` for a leaf before the archive horizon.
+   */
   markBefore(leaf: number): Mark {
     const first = this.firstMark();
     if (leaf < first.leaf) throw archived(this.base()!.reach);
@@ -346,13 +383,19 @@ export class AuditStore {
     return { leaf: Number(found.leaf), cursor: { row: found.row, event: Number(found.event) } };
   }
 
-  /** The books begin after the seal of their base. */
+  /**
+   * Returns the position of the first record that the books still have: just after the archive
+   * horizon's seal, or leaf 0.
+   */
   firstMark(): Mark {
     const seal = this.base()?.seal;
     return { leaf: (seal?.leaf ?? -1) + 1, cursor: seal?.cursor ?? { row: 0n, event: 0 } };
   }
 
-  /** Gives the beginning of the books, and then the marks after a leaf in order, by default all. */
+  /**
+   * Returns the start of the books, followed by up to `limit` stored read positions (marks) after
+   * the leaf `after`, in order. By default, all of them.
+   */
   marks(after = 0, limit = -1): Mark[] {
     const first = this.firstMark();
     const sql = 'SELECT leaf, row, event FROM mark WHERE leaf > ? ORDER BY leaf LIMIT ?';
@@ -369,7 +412,10 @@ export class AuditStore {
     return [first, ...marks];
   }
 
-  /** Gives a leaf not far before that of the row with this timestamp. */
+  /**
+   * Returns a leaf index shortly before the record of the transfer row with this timestamp, from
+   * which to search for it.
+   */
   leafBefore(row: bigint): number {
     const sql = 'SELECT leaf FROM mark WHERE row < ? ORDER BY leaf DESC LIMIT 1';
     const leaf = (this.#database.prepare(sql).pluck().get(row) as number | undefined) ?? 0;
@@ -380,7 +426,10 @@ export class AuditStore {
     return leaf;
   }
 
-  /** Also writes the hashes that a log needs to continue from here. */
+  /**
+   * Stores an epoch seal with its changed account states, and the hashes that the log needs to
+   * resume from it.
+   */
   addSeal(seal: SealState, generation: number): void {
     const { epoch, after, leaf, timestamp, accountCount, record, content, cursor, changed } = seal;
     this.#states.add(epoch, accountCount, changed, this.#version >= StoreVersion.compact);
@@ -411,7 +460,10 @@ export class AuditStore {
       : stored;
   }
 
-  /** Gives the unit's first seal at or after an epoch, which is the seal of that epoch. */
+  /**
+   * Returns the seal of an epoch, which is the unit's first seal with that epoch or a later one, or
+   * null if there is none yet.
+   */
   sealOf(epoch: number): StoredSeal | null {
     const stored = this.#seal('WHERE epoch >= ? ORDER BY epoch LIMIT 1', epoch);
     if (stored !== null && stored.after < epoch) return stored;
@@ -420,9 +472,9 @@ export class AuditStore {
   }
 
   /**
-   * For `from`, gives the last epoch that was sealed by this time, or 0. For `to`, gives the first
-   * epoch that was sealed after it, or null. A transfer at the time of a seal is behind that seal.
-   * A time whose seal is behind the base gives some epoch that is behind it too.
+   * Maps a time to an epoch. For `from`, returns the last epoch sealed by that time, or 0. For
+   * `to`, returns the first epoch sealed after it, or null. A transfer at exactly a seal's time
+   * follows that seal. A time whose seal is archived returns some archived epoch.
    */
   epochAround(timeNs: bigint, side: 'from' | 'to'): number | null {
     const base = this.base();
@@ -444,7 +496,7 @@ export class AuditStore {
     });
   }
 
-  /** Gives the generation of the log's key at the newest seal. */
+  /** The generation of the log's signing key at the newest seal, or 0 if there is no seal. */
   get generation(): number {
     const seal = this.newestSeal();
     return seal === null ? 0 : this.provedSeal(seal.epoch)!.generation;
@@ -469,7 +521,10 @@ export class AuditStore {
     };
   }
 
-  /** Gives the state from which a log continues, or null if it must start from the beginning. */
+  /**
+   * Returns the state from which the log resumes at `seal`, by default the newest. Null means that
+   * it starts from the beginning.
+   */
   image(seal = this.newestSeal()): AuditImage | null {
     if (seal === null) return null;
     const { leaf, record, cursor, accounts, epoch } = seal;
@@ -477,8 +532,8 @@ export class AuditStore {
   }
 
   /**
-   * Yields the states of the accounts 0 to count - 1 at the seal of an epoch, some thousands at a
-   * time. The seal must not be thinned, which `SealStates` takes care of.
+   * Yields the states of accounts 0 to `count - 1` at the seal of `epoch`, a few thousand at a
+   * time. The states must not have been deleted by thinning. `SealStates` handles that case.
    */
   *statesAt(epoch: number, count: number): Generator<Uint32Array> {
     for (let number = 0; number * REGION_ACCOUNTS < count; number += 1) {
@@ -488,14 +543,19 @@ export class AuditStore {
     }
   }
 
-  /** Gives the states of one region at a seal with `count` accounts, or null if it is thinned. */
+  /**
+   * Returns the states of one region (range of accounts) at a seal with `count` accounts, or null
+   * if thinning has deleted them.
+   */
   regionAt(epoch: number, count: number, number: number): Uint32Array | null {
     return this.snapshot(() =>
       this.keptUpTo(epoch) === epoch ? this.#states.at(epoch, count, number) : null,
     );
   }
 
-  /** Gives the newest epoch up to that of this seal whose states are stored. */
+  /**
+   * Returns the newest epoch at or before the seal `epoch` whose account states are still stored.
+   */
   keptUpTo(epoch: number): number {
     if (!this.#mayBeThinned()) return epoch;
     const kept = keptUpTo(this.#database, epoch);
@@ -504,7 +564,10 @@ export class AuditStore {
     return Math.max(kept, base?.seal.epoch ?? 0);
   }
 
-  /** A power cut, or a copy from a slower replica, may have given the books an older base again. */
+  /**
+   * Returns the books' base, and throws `audit_damaged` if the store was trimmed beyond it. A power
+   * cut, or a snapshot from a slower replica, may give the books an older archive horizon again.
+   */
   #checkedBase(): Base | null {
     if (!this.#mayBeThinned()) return this.base();
     const trimmed = this.#database.prepare('SELECT epoch FROM trimmed').pluck().get() as number;
@@ -519,14 +582,17 @@ export class AuditStore {
     return (roots.get(epoch) as Buffer | undefined) ?? null;
   }
 
-  /** A server may upgrade the file while an export reads it. */
+  /**
+   * Whether the file's version allows deleted account states. Not cached, because a server may
+   * upgrade the file while an export reads it.
+   */
   #mayBeThinned(): boolean {
     return versionOf(this.#database) >= StoreVersion.thinned;
   }
 
   /**
-   * Takes one step, of some milliseconds, of deleting what is behind the base or of thinning old
-   * seals. Gives false if none is due.
+   * Does one step, of a few milliseconds, of deleting data before the archive horizon or the
+   * account states of old seals. Returns false if there is nothing to do.
    */
   shrink(): boolean {
     if (!this.#mayBeThinned()) return false;
@@ -540,10 +606,7 @@ export class AuditStore {
     );
   }
 
-  /**
-   * The newest checkpoint covers this many leaves. The size is asked for often, so it is kept in
-   * memory.
-   */
+  /** Number of leaves that the newest checkpoint covers, or 0. Cached, because it is read often. */
   get checkpointSize(): number {
     return this.#checkpointSize;
   }
@@ -552,7 +615,7 @@ export class AuditStore {
     return this.#checked(this.#newestCheckpoint.get(), 0);
   }
 
-  /** Gives the first checkpoint that covers this many leaves. */
+  /** Returns the smallest checkpoint that covers at least `size` leaves, or null. */
   checkpointOver(size: number): StoredCheckpoint | null {
     const sql = 'SELECT * FROM checkpoint WHERE size >= ? ORDER BY size LIMIT 1';
     return this.#checked(this.#database.prepare(sql).get(size), size);
@@ -574,10 +637,9 @@ export class AuditStore {
   }
 
   /**
-   * Adds a newer checkpoint, and writes the hashes up to it. An older one is ignored.
-   *
-   * The one before it stays as well, for the newest checkpoint of the epochs binds logs of units
-   * that may have none that is as far. Others stay only if a seal needs them.
+   * Stores a checkpoint with the hashes up to it, unless it is not newer than the newest. The
+   * previous checkpoint is kept too, because the newest checkpoint of the epochs may commit to unit
+   * logs whose own checkpoints are not as far. Older ones are kept only if a seal needs them.
    */
   addCheckpoint({ size, note }: StoredCheckpoint): void {
     if (this.#checkpointSize >= size) return;
@@ -590,12 +652,12 @@ export class AuditStore {
     if (!this.#hasSeal(this.#sizeBefore(former), former)) this.#removeCheckpoint.run(former);
   }
 
-  /** Tells whether one of the leaves [from, to) is a seal. */
+  /** Whether one of the leaves [from, to) is a seal. */
   #hasSeal(from: number, to: number): boolean {
     return ((this.#sealBefore.get(to) as number | undefined) ?? -1) >= from;
   }
 
-  /** Gives the size of the last checkpoint that is smaller than this, or 0 if there is none. */
+  /** Returns the size of the largest checkpoint below `size`, or 0 if there is none. */
   #sizeBefore(size: number): number {
     return (this.#checkpointBefore.get(size) as number | null) ?? 0;
   }
@@ -619,7 +681,10 @@ export function removeStore(file: string): void {
   for (const end of FILE_ENDS) rmSync(`${file}${end}`, { force: true });
 }
 
-/** Does what `removeStore` does for a thread that must not wait while a large file is freed. */
+/**
+ * Deletes an audit store's files asynchronously, for a thread that must not block while a large
+ * file is freed.
+ */
 export async function removeStoreInBackground(file: string): Promise<void> {
   for (const end of FILE_ENDS) await rm(`${file}${end}`, { force: true });
 }
@@ -632,7 +697,10 @@ function signedHead({ size, note }: StoredCheckpoint): TreeHead {
   }
 }
 
-/** A verifier key has its own checksum, so a corrupt one is no key of the same log. */
+/**
+ * Whether `stored` is a valid but different key of the same log, which means another secret. A
+ * corrupt key fails its own checksum, and returns false.
+ */
 export function isOfOtherSecret(stored: unknown, firstKey: string): boolean {
   try {
     return stored !== firstKey && firstKey.startsWith(`${parseVerifierKey(String(stored)).name}+`);
@@ -641,7 +709,10 @@ export function isOfOtherSecret(stored: unknown, firstKey: string): boolean {
   }
 }
 
-/** With another secret nothing in the file would be right. */
+/**
+ * Throws `other_secret` if the store was made with another secret, and `audit_damaged` if its key
+ * is corrupt.
+ */
 function assertKey(database: Database, firstKey: string): void {
   const stored = database.prepare('SELECT key FROM log').pluck().get();
   if (stored === firstKey) return;

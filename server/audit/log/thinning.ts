@@ -2,9 +2,9 @@ import type { Database } from 'better-sqlite3';
 import { REGION_ACCOUNTS, type StateStore } from './state-store.ts';
 
 /**
- * A row stands for one day (UTC), whose first seal is `after` and whose last is `epoch`. The seals
- * between them have no states from the moment that the row exists. The regions before `region` are
- * thinned.
+ * Progress of thinning, which deletes the account states of old seals. A row is one UTC day, whose
+ * first seal is `after` and whose last is `epoch`. The seals in between count as having no states
+ * as soon as the row exists. Regions (ranges of accounts) before `region` are done.
  */
 export const THINNED_TABLE = `CREATE TABLE thinned (
     epoch INTEGER PRIMARY KEY,
@@ -14,15 +14,15 @@ export const THINNED_TABLE = `CREATE TABLE thinned (
   ) STRICT`;
 
 const DAY_NS = 86_400_000_000_000n;
-/** All seals of the newest seal's day and of the day before keep their states. */
+/** Number of UTC days, counting the newest seal's, in which all seals keep their account states. */
 const WHOLE_DAYS = 2n;
 
 type Day = Readonly<Record<'epoch' | 'after' | 'accounts' | 'region', number>>;
 
 /**
- * Takes one step towards a store in which each old day has the states of its first and last seal
- * only, which are those that periods of whole days need. Gives false if there is nothing to do. The
- * caller makes each step a transaction.
+ * Does one step of thinning: each old day keeps the account states of only its first and last seal,
+ * which is what exports of whole days need. Returns false if there is nothing to do. The caller
+ * runs each step in a transaction.
  */
 export function thin(database: Database, states: StateStore, baseEpoch: number): boolean {
   const newest = database.prepare('SELECT * FROM thinned ORDER BY epoch DESC LIMIT 1');
@@ -35,13 +35,19 @@ export function thin(database: Database, states: StateStore, baseEpoch: number):
   return true;
 }
 
-/** Gives the newest epoch up to that of this seal whose states are stored. */
+/**
+ * Returns the newest epoch at or before the seal `epoch` whose account states have not been deleted
+ * by thinning.
+ */
 export function keptUpTo(database: Database, epoch: number): number {
   const sql = 'SELECT after FROM thinned WHERE epoch > ? ORDER BY epoch LIMIT 1';
   return Math.min(epoch, (database.prepare(sql).pluck().get(epoch) as number | undefined) ?? epoch);
 }
 
-/** Ages are measured from the newest seal, so that the server's clock does not matter. */
+/**
+ * Starts thinning the first day after the epoch `done`, or returns false if it is too recent. Age
+ * is measured from the newest seal, so the server's clock does not matter.
+ */
 function beginDay(database: Database, done: number): boolean {
   const sealAt = (order: string): [epoch: bigint, timestamp: bigint] | undefined =>
     database

@@ -4,39 +4,51 @@ import { type HashStore, TILE_HASHES } from '../../../ledger/audit/hash-store.ts
 import { HASH_BYTES } from '../../../ledger/audit-layout.ts';
 
 const TILE_BYTES = TILE_HASHES * HASH_BYTES;
-/** At most this many tiles of leaves wait in memory for a checkpoint. They take 4 MiB. */
+/**
+ * Maximum number of unstored tiles (256 leaf hashes each) that are cached until a checkpoint covers
+ * them. They take 4 MiB.
+ */
 export const RECENT_TILES_MAX = 512;
 
-/** The tile of a level that was used last. */
+/** The most recently used tile (up to 256 hashes) of one level of the Merkle tree. */
 interface OpenTile {
   number: number;
   readonly bytes: Uint8Array;
-  /** The number of bytes that the tile has. */
+  /** Number of bytes of `bytes` that are filled. */
   length: number;
   isDirty: boolean;
-  /** The tile belongs in the file. */
+  /** Whether the tile is to be written to the file, and not only cached. */
   isStored: boolean;
-  /** The file has no tile of the level from this number on, so none is looked for. */
+  /**
+   * The file has no tile of this level with this number or a higher one, so no lookup is needed for
+   * them.
+   */
   absentFrom: number;
 }
 
 /**
- * Stores hashes in the table `tile`. One tile of each level stays in memory, for a log grows at its
- * end.
+ * Stores a Merkle tree's hashes in the table `tile`, with a write-back cache of one tile (256
+ * hashes) per level.
  *
- * Leaves are nearly all of a log's hashes, and follow from the books. Without `storesAllLeaves` the
- * file gets only those of their tiles that `storeLeaf` names. The others stay in memory while
- * checkpoints are made of them, and are hashed again if a proof needs them later.
+ * Leaves are nearly all of the hashes, and can be recomputed from the books. Without
+ * `storesAllLeaves`, only the tiles of leaves named by `storeLeaf` are written. The others are
+ * cached until a checkpoint covers them, and rehashed if a proof needs them later.
  */
 export class TileStore implements HashStore {
   storesAllLeaves = true;
-  /** Gives the hashes of the leaves [from, to). Without it a missing leaf is damage. */
+  /**
+   * Recomputes the hashes of the leaves [from, to) from the books. If it is null, a missing leaf
+   * means corruption.
+   */
   hashLeaves: ((from: number, to: number) => Uint8Array) | null = null;
-  /** Gives what the base of the books has of a tile, which may be more than the file has. */
+  /**
+   * Returns a tile's hashes as the books keep them for archived records, or null. They may be more
+   * complete than the file's.
+   */
   baseTile: (level: number, number: number) => Uint8Array | null = () => null;
-  /** Tiles of leaves that are not in the file are found here by their numbers. */
+  /** Cache of recent tiles of leaves that are not written to the file, by tile number. */
   readonly #recent = new Map<number, Uint8Array>();
-  /** A level has no tile until it is used. */
+  /** The cached tile of each level, or undefined until the level is first used. */
   readonly #levels: (OpenTile | undefined)[] = [];
   readonly #database: Database;
   readonly #get: Statement;
@@ -72,25 +84,28 @@ export class TileStore implements HashStore {
     return tile.bytes.subarray(from, to);
   }
 
-  /** The next flush stores the tile of this leaf, and the tile is kept up to date from then on. */
+  /**
+   * Marks the tile with this leaf to be written at the next flush, and kept up to date from then
+   * on.
+   */
   storeLeaf(index: number): void {
     const tile = this.#open(0, Math.floor(index / TILE_HASHES));
     tile.isDirty ||= !tile.isStored;
     tile.isStored = true;
   }
 
-  /** Frees the memory of the tiles before that of this leaf. */
+  /** Drops the cached tiles of leaves that end before this leaf. */
   forgetBefore(index: number): void {
     for (const number of this.#recent.keys())
       if ((number + 1) * TILE_HASHES <= index) this.#recent.delete(number);
   }
 
-  /** Tells whether the file has the tile of this leaf. */
+  /** Whether the file has the tile that contains this leaf. */
   hasLeaf(index: number): boolean {
     return this.#get.get(0, Math.floor(index / TILE_HASHES)) !== undefined;
   }
 
-  /** Counts the leaves of a file that has all of them. */
+  /** Returns the number of leaves. Valid only for a file that stores all of them. */
   leaves(): number {
     const [last] = this.#database
       .prepare(
@@ -100,24 +115,24 @@ export class TileStore implements HashStore {
     return last === undefined ? 0 : last.number * TILE_HASHES + last.bytes / HASH_BYTES;
   }
 
-  /** Writes tiles that have changed. Full ones are in the file already, except for the last. */
+  /**
+   * Writes the dirty cached tile of each level. Earlier tiles were written when they left the
+   * cache.
+   */
   flush(): void {
     for (const [level, tile] of this.#levels.entries()) {
       if (tile !== undefined) this.#keep(level, tile);
     }
   }
 
-  /**
-   * The file has lost what was written since the last commit, so all tiles in memory must be
-   * written again.
-   */
+  /** Marks all cached tiles as dirty after a rollback, which has discarded their writes. */
   rolledBack(): void {
     for (const tile of this.#levels) if (tile !== undefined) tile.isDirty = tile.length > 0;
   }
 
   #open(level: number, number: number): OpenTile {
     const tile = this.#levels[level];
-    // While another process writes the file, a tile in it may have grown.
+    // A reader reloads the tile, because the writer may have extended it.
     if (tile?.number === number && this.#put !== null) return tile;
     if (tile !== undefined) this.#keep(level, tile);
     const opened = tile ?? newTile(this.#absentFrom(level));
@@ -134,7 +149,10 @@ export class TileStore implements HashStore {
     return opened;
   }
 
-  /** Makes sure that the tile has this many bytes. */
+  /**
+   * Ensures that the tile has `length` bytes, taking missing hashes from the archived base or by
+   * rehashing leaves. Throws `audit_damaged` if it can't.
+   */
   #extend(level: number, tile: OpenTile, length: number): void {
     if (length <= tile.length) return;
     const ofBase = this.baseTile(level, tile.number);
@@ -150,7 +168,10 @@ export class TileStore implements HashStore {
     tile.isDirty = true;
   }
 
-  /** Only the writer knows where a level ends. */
+  /**
+   * Returns the first tile number of a level that is not in the file. Infinity for a reader,
+   * because only the writer knows where a level ends.
+   */
   #absentFrom(level: number): number {
     if (this.#put === null) return Number.POSITIVE_INFINITY;
     const sql = 'SELECT ifnull(max(number) + 1, 0) FROM tile WHERE level = ?';

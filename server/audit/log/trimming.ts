@@ -3,13 +3,17 @@ import { TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
 import { REGION_ACCOUNTS, type StateStore } from './state-store.ts';
 import type { StoredSeal } from './store.ts';
 
-/** The one row has the epoch of the newest base behind which anything may have been deleted. */
+/**
+ * A table with one row: the epoch of the newest archive horizon before which data may have been
+ * deleted from the audit store.
+ */
 export const TRIMMED_TABLE =
   'CREATE TABLE trimmed (epoch INTEGER NOT NULL) STRICT; INSERT INTO trimmed VALUES (0)';
 
 /**
- * Deletes what lies behind the base with this seal, a few MiB with each step. The caller makes each
- * step a transaction. Nothing reads these rows any more, so any prefix of the steps is safe.
+ * Deletes an audit store's data before the archive horizon's `seal`, a few MiB per step. The caller
+ * runs each step in a transaction. Nothing reads these rows any more, so it is safe to stop after
+ * any step.
  */
 export function* trim(database: Database, states: StateStore, seal: StoredSeal): Generator<void> {
   const { epoch, leaf, accounts } = seal;

@@ -5,16 +5,19 @@ import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../../../ledge
 import type { AuditStore } from './store.ts';
 
 /**
- * A mark is set after this many leaves, so that nobody has to read more records than this to find a
- * leaf.
+ * Approximate number of leaves between stored read positions (marks), which bounds the records read
+ * to find a leaf.
  */
 const MARK_LEAVES = 4_096;
 
-/** The audit log of one unit on one server. It follows the books, and stores what it computes. */
+/**
+ * One unit's audit log on a server: hashes records from the books, and persists hashes and seals in
+ * the audit store.
+ */
 export class UnitLog {
   readonly #log: AuditLog;
   readonly #store: AuditStore;
-  /** The generation of the key that signs the log now. */
+  /** The generation of the key that currently signs the log. */
   #generation: number;
   #sealedSize: number;
   #markedSize = 0;
@@ -34,7 +37,7 @@ export class UnitLog {
     return this.#log.size;
   }
 
-  /** The size of the log with its newest seal. */
+  /** Number of leaves up to and including the newest epoch seal. */
   get sealedSize(): number {
     return this.#sealedSize;
   }
@@ -43,25 +46,25 @@ export class UnitLog {
     return this.#generation;
   }
 
-  /** The next records come after this place in the books. */
+  /** The position in the books after which the next records are read. */
   get cursor(): AuditCursor {
     return this.#log.cursor;
   }
 
-  /** The timestamp of the newest row in the log. */
+  /** Timestamp of the newest transfer row in the log. */
   get newestRow(): bigint {
     return this.#newestRow;
   }
 
-  /** Gives the root over the first leaves. `size` may be at most that of the log. */
+  /** Returns the Merkle root over the first `size` leaves, at most the log's size. */
   rootAt(size: number): Uint8Array {
     return this.#store.rootAt(size);
   }
 
   /**
-   * Takes at most `limit` more records from the books. Gives the number of transfers among them,
-   * and whether there may be more. It stops at a seal, which `continueSeal` must finish first. After
-   * an error the log must be opened again from its store.
+   * Appends at most `limit` more records from the books. Returns the number of transfers among
+   * them, and whether there may be more. It stops at an epoch seal, which `continueSeal` must
+   * finish first. After an error, the log must be reopened from its store.
    */
   follow(
     source: AuditSource,
@@ -86,7 +89,7 @@ export class UnitLog {
       else if (kind === RECORD_KIND.keys) this.#generation = records[at + AuditRecordWord.body]!;
     }
     this.#newestRow = batch.cursor.row;
-    // A batch ends with a seal, so more records may follow it.
+    // A seal ends its batch early, so more records may follow.
     const isMore = batch.records.length === limit * AUDIT_RECORD_WORDS || this.openSeal !== null;
     return { transfers, isMore };
   }
@@ -95,7 +98,10 @@ export class UnitLog {
     return this.#log.openSeal;
   }
 
-  /** Hashes so many more accounts of the open seal, and stores the seal if they were the last. */
+  /**
+   * Hashes up to `count` more accounts of the unfinished epoch seal, and stores the seal once all
+   * are hashed.
+   */
   continueSeal(count: number): void {
     this.#log.hashAccounts(count);
     const { accounts, hashed } = this.openSeal!;

@@ -1,22 +1,23 @@
-/** The size of a log at some time, and the root over its leaves. */
+/** The head of an audit log at some time: its number of leaves, and their Merkle root. */
 export interface LogHead {
   readonly log: number;
   readonly size: number;
   readonly root: Uint8Array;
 }
 
+/** A server's response to a request to cosign a log head. */
 export interface Cosignature {
   /**
-   * The line of a signature in a note. It is empty if this server is not as far, or has another
-   * root.
+   * The signature as a line of a C2SP signed note. Empty if the server did not sign, such as when
+   * it is behind or has another root.
    */
   readonly line: string;
-  /** The verifier key of this server, in the form of C2SP's vkey. */
+  /** The cosigner's public key, as a C2SP vkey. */
   readonly key: string;
   readonly differs: boolean;
   /**
-   * If this is not 0, the server has signed this many leaves before, and never signs a smaller
-   * tree. `line` is then for the larger one.
+   * 0 normally. Otherwise the larger size that the cosigner has already signed, because it never
+   * signs a smaller tree. Any `line` is then for that larger tree.
    */
   readonly signedSize: number;
 }

@@ -10,12 +10,12 @@ import { EvenkeelError } from '../../core/error.ts';
 import { readTextFile } from '../../system/text/text-file.ts';
 import { EPOCHS_LOG } from '../log/store.ts';
 
-/** Gives the name of a log, which is also that of its key: docs/reference/audit-format.md, "Signatures". */
+/** Returns the name (C2SP origin) of an audit log, which is also the name of its signing key. */
 export function originOf(clusterId: string, log: number): string {
   return `evenkeel/${clusterId}/${log === EPOCHS_LOG ? 'epochs' : `unit-${log}`}`;
 }
 
-/** Gives the name of the key that signs bundles for auditors. */
+/** Returns the name of the key that signs the manifests of audit bundles. */
 export function bundleName(clusterId: string): string {
   return `evenkeel/${clusterId}/bundle`;
 }
@@ -26,20 +26,29 @@ export function cosignerName(clusterId: string, zone: string, server: number): s
 
 const SALT_LINE = /^salt (unit-\d+) ([0-9a-f]{64})\s*$/i;
 
-/** Writes the line of a secret file by which a unit's log keeps the salts of a former cluster. */
+/**
+ * Formats the line of a secret file with which a restored unit's audit log keeps the predecessor
+ * cluster's salt key.
+ */
 export function saltLine(unit: number, key: Uint8Array): string {
   return `salt unit-${unit} ${Buffer.from(key).toString('hex')}\n`;
 }
 
-/** All servers of a cluster derive these keys from the secret that they share. */
+/**
+ * Derives the audit logs' signing keys and salt keys from the secret file that all servers of a
+ * cluster share.
+ */
 export class AuditKeys {
   readonly #secrets: readonly Buffer[];
-  /** The keys of salts by the last part of their log's origin, where they are not derived. */
+  /**
+   * Salt keys inherited from a predecessor cluster, by log name such as `unit-1`. They override the
+   * derived ones.
+   */
   readonly #saltKeys = new Map<string, Uint8Array>();
 
   /**
-   * `text` has a line of 64 hex digits for each generation, the first one first, and in a
-   * restored cluster a `saltLine` for each unit. Throws `bad_secret`.
+   * Parses a secret file: one line of 64 hex digits per key generation, oldest first, and in a
+   * restored cluster a `saltLine` per unit. `source` names the file in errors. Throws `bad_secret`.
    */
   constructor(text: string, source: string) {
     const all = text.split('\n').filter((line) => line.trim() !== '');
@@ -58,7 +67,7 @@ export class AuditKeys {
     }
   }
 
-  /** Throws `bad_secret` if the file can't be read, or its text is none. */
+  /** Reads a secret file. Throws `bad_secret` if it is unreadable or malformed. */
   static read(file: string): AuditKeys {
     let text: string;
     try {
@@ -70,31 +79,37 @@ export class AuditKeys {
     return new AuditKeys(text, file);
   }
 
-  /** Generations are numbered from 0. */
+  /** The number of key generations in the secret file. They are numbered from 0. */
   get generations(): number {
     return this.#secrets.length;
   }
 
-  /** True if the cluster was founded from a backup. */
+  /** Whether the cluster was restored from a backup. */
   get isRestored(): boolean {
     return this.#saltKeys.size > 0;
   }
 
-  /** Gives 32 bytes that never change: the salt of a leaf may not change with the keys. */
+  /**
+   * Returns the 32-byte key for the salts of a log's leaves. It is not rotated, because leaf hashes
+   * must never change.
+   */
   saltKey(origin: string): Uint8Array {
     const kept = this.#saltKeys.get(origin.slice(origin.lastIndexOf('/') + 1));
     return kept ?? this.#derive(0, `evenkeel salt\n${origin}`);
   }
 
-  /** Throws `no_secret` if the file has no line for this generation. */
+  /**
+   * Derives a log's signing key of one generation. Throws `no_secret` if the secret file has no
+   * line for it.
+   */
   logKey(origin: string, generation: number): SignerKey {
     const seed = this.#derive(generation, `evenkeel log key\n${origin}`);
     return signerKey(origin, KEY_TYPE.ed25519, seed);
   }
 
   /**
-   * Gives the verifier keys of all generations in the form of C2SP's vkey: those of the logs from
-   * log 0 on, and then those of bundles.
+   * Returns the public keys of all generations as C2SP vkeys: first for each log from log 0 on,
+   * then for audit bundles.
    */
   verifierKeys(clusterId: string, units: number): string[] {
     const origins = Array.from({ length: units + 1 }, (_, log) => originOf(clusterId, log));
@@ -103,7 +118,10 @@ export class AuditKeys {
     );
   }
 
-  /** Signs the notice by which the servers of this cluster learn that they are superseded. */
+  /**
+   * Returns the HMAC that authenticates the notice by which this cluster's servers learn that a
+   * promoted cluster has superseded them.
+   */
   noticeSignature(notice: string, generation: number): Uint8Array {
     return this.#derive(generation, `evenkeel notice\n${notice}`);
   }
@@ -119,7 +137,10 @@ export class AuditKeys {
   }
 }
 
-/** Gives the number of the log that an origin names, without checking the rest of it. */
+/**
+ * Returns the unit number in a log's name (origin), or 0 (the log of epochs) if it has none. The
+ * rest of the name is not checked.
+ */
 export function logOfOrigin(origin: string): number {
   return Number(/\/unit-(\d+)$/.exec(origin)?.[1] ?? 0);
 }

@@ -13,7 +13,7 @@ import { logOfOrigin, originOf } from './keys.ts';
 import type { Signatures } from './signatures.ts';
 import type { SignedSizes } from './signed-sizes.ts';
 
-/** A log as this server has computed it. */
+/** An audit log as this server has computed it, with the generation of the key that signs it. */
 export interface OpenLog {
   readonly store: AuditStore;
   readonly size: number;
@@ -23,37 +23,41 @@ export interface OpenLog {
 
 export interface NotaryOptions {
   readonly clusterId: string;
-  /** Counts log 0 and those of the units. */
+  /** The number of audit logs: one per unit, plus the log of epochs. */
   readonly logs: number;
   readonly signatures: Signatures;
   readonly signedSizes: SignedSizes;
-  /** Gives null while the log can't be read. */
+  /** Returns the log with this number, or null while it can't be read. */
   readonly openLog: (log: number) => OpenLog | null;
-  /** Other servers have signed another root for this log. */
+  /** Called when at least 2 other servers have signed a different root for this log. */
   readonly outvoted: (log: number) => void;
   readonly nowMs: () => number;
   readonly log: (level: 'error', text: string) => void;
 }
 
 /**
- * A server waits this long until it has all that it must sign. The checkpoints of other units wait
- * with it.
+ * How long a cosigning request waits for this server's logs to reach the requested sizes. It also
+ * delays the other logs in the request.
  */
 const COSIGN_WAIT_MS = 200;
 const POLL_MS = 10;
 
 /**
- * Signs heads of logs, and keeps signed ones, but only if this server has computed the same root.
+ * Signs and cosigns audit log checkpoints, and stores those of other servers, but only if this
+ * server has computed the same root.
  */
 export class Notary {
   readonly #options: NotaryOptions;
   /**
-   * Maps a log to the newest checkpoint from another server that this server is not far enough to
-   * judge.
+   * By log: the newest checkpoint from another server that can't be verified yet, because the local
+   * log is shorter.
    */
   readonly #early = new Map<number, { readonly size: number; readonly note: string }>();
   readonly #differing = new Set<number>();
-  /** Maps a log to the largest head that was found to be the same on another server. */
+  /**
+   * By log: the largest head whose root has been confirmed against the local log while signing,
+   * cosigning or storing a checkpoint.
+   */
   readonly #agreed = new Map<number, LogHead>();
 
   constructor(options: NotaryOptions) {
@@ -61,7 +65,8 @@ export class Notary {
   }
 
   /**
-   * Tells whether another server had another root for this log, and none has had the same since.
+   * Whether another server has reported a different root for this log, and no root has matched
+   * since.
    */
   differs(log: number): boolean {
     return this.#differing.has(log);
@@ -91,18 +96,19 @@ export class Notary {
   }
 
   /**
-   * Signs the head, or again the larger one that this server has signed before, for it never signs
-   * a smaller tree.
+   * Cosigns the head. If this server has already signed a larger tree, signs that again instead,
+   * because it never signs a smaller one.
    *
-   * Older releases don't know `signedSize`. They see that the line is not for their head, and ask
-   * for their newest one. Without a line they would ask for the same head for ever.
+   * Older releases don't know `signedSize`. They see that the line is not for their head, and
+   * request their newest one. Without a line they would retry the same head forever.
    */
   #cosign(head: LogHead): Cosignature {
     const { signatures } = this.#options;
     const { log } = head;
     const size = this.#largest(log);
     const isSmaller = head.size < size;
-    // A root that is read from the store again has been compared with nobody's.
+    // Use only an agreed head: a root reread from the store has not been compared with any other
+    // server's.
     const signed = isSmaller ? this.#agreed.get(log) : head;
     if (signed?.size !== size) return { line: '', key: '', differs: false, signedSize: size };
     const line = signatures.cosign(this.#checkpointOf(signed), this.#nowS());
@@ -111,8 +117,8 @@ export class Notary {
   }
 
   /**
-   * Signs, keeps and returns checkpoints, but never one of a smaller tree than before. Throws
-   * `AuditError` if a cosignature is wrong.
+   * Signs, stores and returns checkpoints for cosigned heads, skipping any that is smaller than a
+   * tree signed before. Throws `AuditError` if a cosignature is invalid.
    */
   sign(items: readonly CosignedHead[]): string[] {
     const { signedSizes } = this.#options;
@@ -125,7 +131,8 @@ export class Notary {
       const checkpoint = this.#checkpointOf(head);
       for (const { line, key } of cosignatures) assertSigned(checkpoint, line, key);
       const { store } = open;
-      // Without a second zone, only the checkpoint before can show that stored hashes have changed.
+      // Without a second zone, only the previous checkpoint can show that stored hashes have
+      // changed.
       if (cosignatures.length === 0)
         store.guarded(() => store.assertLeadsTo(store.newestCheckpoint()));
       const lines = cosignatures.map(({ line }) => line);
@@ -137,8 +144,8 @@ export class Notary {
   }
 
   /**
-   * Keeps checkpoints of other servers. Those that come too early are judged once this server is as
-   * far.
+   * Stores other servers' signed checkpoints whose root matches the local log. Those beyond the
+   * local log are held until it has caught up.
    */
   keep(notes: readonly string[]): null {
     for (const note of notes) {
@@ -149,7 +156,8 @@ export class Notary {
         throw new AuditError('not_signed', `${origin} has not signed a checkpoint that was sent`);
       }
       const verdict = this.#judge({ log, size, root });
-      // Within a single zone a server signs alone, with the log's key and its own.
+      // 2 signatures are one server signing alone, with the log's key and its own. More mean that a
+      // cosigner agrees.
       if (verdict === 'differs' && parsed.signatures.length > 2) this.#options.outvoted(log);
       if (verdict === 'early') this.#early.set(log, { size, note });
       if (verdict === 'same') this.#keep(this.#options.openLog(log)!, size, note);
@@ -157,18 +165,18 @@ export class Notary {
     return null;
   }
 
-  /** Gives the whole text of the newest checkpoint, or null if there is none. */
+  /** Returns the newest signed checkpoint of a log, or null if there is none. */
   checkpoint(log: number): string | null {
     const store = this.#options.openLog(log)?.store;
     return store?.guarded(() => store.newestCheckpoint())?.note ?? null;
   }
 
   /**
-   * Judges early checkpoints after logs have grown. One that fails is dropped, for others will
-   * come.
+   * Verifies and stores the held checkpoints that the local logs have now reached. One that fails
+   * is dropped, because newer ones will come.
    */
   keepEarly(): void {
-    // A note costs more to check than to hold, so those that are still too early are left alone.
+    // Verifying costs more than holding, so skip checkpoints that are still ahead.
     const notes: string[] = [];
     for (const [log, { size, note }] of this.#early) {
       if ((this.#options.openLog(log)?.size ?? 0) < size) continue;
@@ -182,7 +190,10 @@ export class Notary {
     }
   }
 
-  /** Counts the leaves of the largest tree that this server has signed, or seen signed. */
+  /**
+   * Returns the size of the largest tree of this log that this server has signed or has a
+   * checkpoint of.
+   */
   #largest(log: number): number {
     const seen = this.#options.openLog(log)?.store.checkpointSize ?? 0;
     return Math.max(this.#options.signedSizes.of(log), seen);
@@ -227,7 +238,10 @@ export class Notary {
   }
 }
 
-/** Refuses the whole note if one signature is wrong. */
+/**
+ * Throws `bad_signature` unless `line` is a valid signature of the checkpoint by `key`. One invalid
+ * signature would make verifiers refuse the whole checkpoint.
+ */
 function assertSigned(checkpoint: Checkpoint, line: string, key: string): void {
   const note = { text: formatCheckpoint(checkpoint), signatures: [parseSignature(line)] };
   if (signersOf(note, [parseVerifierKey(key)]).length === 0) {

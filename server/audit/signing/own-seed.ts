@@ -7,12 +7,16 @@ import { syncPath } from '../../system/files/sync-path.ts';
 import { writeWholeText } from '../../system/files/whole-file.ts';
 
 const KEY_FILE = 'cosigner.key';
-/** Any 64 digits are a key, so a copy with a checksum tells whether they are still this server's. */
+/**
+ * A checksummed copy of the cosigning key's file. Any 64 hex digits are a valid key, so corruption
+ * would otherwise go unnoticed.
+ */
 const COPY_FILE = 'cosigner.key.copy';
 
 /**
- * Gives the seed of the key that no other server has, and makes a new one if its file is missing.
- * Repairs the file from its copy, or the copy from the file. Throws `audit_damaged` if neither is sound.
+ * Returns the seed of this server's private cosigning key, and generates one if its file is
+ * missing. Repairs the file from its copy, or the copy from the file. Throws `audit_damaged` if
+ * neither is intact.
  */
 export function ownSeed(folder: string, onRepair: (file: string) => void): Uint8Array {
   const [key, copy] = [KEY_FILE, COPY_FILE].map((name) =>
@@ -30,15 +34,15 @@ export function ownSeed(folder: string, onRepair: (file: string) => void): Uint8
     writeWholeText(folder, name, `${text}\n`, 0o600);
     if (key !== undefined && found !== undefined) onRepair(join(folder, name));
   };
-  // The copy comes first, so that a crash never leaves a new key beside the copy of a former one.
+  // Write the copy first, so that a crash never leaves a new key next to the copy of an old one.
   try {
     keep(COPY_FILE, copy, withChecksum(seed));
   } catch (error) {
-    // A sound key is enough on a full disk. The next start tries again.
+    // On a full disk an intact key file is enough. The next start tries again.
     if (key !== seed) throw error;
   }
   keep(KEY_FILE, key, seed);
-  // The process that made the files may have ended before their names were durable.
+  // The process that created the files may have ended before their directory entries were durable.
   syncPath(folder);
   return new Uint8Array(Buffer.from(seed, 'hex'));
 }

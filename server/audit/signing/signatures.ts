@@ -11,7 +11,7 @@ import { formatNote, parseSignature, signatureLine, signText } from '../../../le
 import { AuditKeys, cosignerName, originOf } from './keys.ts';
 import { ownSeed } from './own-seed.ts';
 
-/** Identifies the server that signs, and its secret file. */
+/** The identity of a server that signs audit logs, and the path of the cluster's secret file. */
 export interface Signer {
   readonly clusterId: string;
   readonly server: number;
@@ -20,7 +20,10 @@ export interface Signer {
   readonly secretFile: string;
 }
 
-/** The fields are those of GetAuditKeysResponse. */
+/**
+ * A server's public audit keys as C2SP vkeys, from which an auditor's policy is written. Mirrors
+ * `GetAuditKeysResponse`.
+ */
 export interface ServerKeys {
   readonly clusterId: string;
   readonly serverId: number;
@@ -31,14 +34,20 @@ export interface ServerKeys {
   readonly otherCosignerKeys?: readonly string[];
 }
 
-/** The keys by which one server signs: those of the logs, which all servers have, and its own. */
+/**
+ * Signs checkpoints with a server's keys: the logs' keys, which all servers share, and its own
+ * cosigning key.
+ */
 export class Signatures {
   readonly #signer: Signer;
   readonly #cosigner: SignerKey;
   #keys: AuditKeys;
   readonly #logKeys = new Map<string, SignerKey>();
 
-  /** `folder` is that of the audit log. The server's own key is made there at its first start. */
+  /**
+   * `folder` is the directory of the audit logs. The server's cosigning key is created there at its
+   * first start.
+   */
   constructor(signer: Signer, folder: string, onRepair: (file: string) => void = () => {}) {
     const { clusterId, zone, server } = signer;
     this.#signer = signer;
@@ -56,7 +65,8 @@ export class Signatures {
   }
 
   /**
-   * Throws `no_secret` if the secret file has no line for this generation, after reading it again.
+   * Returns a log's signing key of one generation. Rereads the secret file for an unknown
+   * generation, and throws `no_secret` if it is still missing.
    */
   logKey(log: number, generation: number): SignerKey {
     const id = `${log}/${generation}`;
@@ -68,28 +78,32 @@ export class Signatures {
     return key;
   }
 
-  /** Gives the entry of KEYS_WORDS that tells a log of its next key. Throws `no_secret`. */
+  /**
+   * Returns the body (KEYS_WORDS) of the record that rotates a log's key to `generation`. Throws
+   * `no_secret` if the secret file has no line for it.
+   */
   keyChange(log: number, generation: number): Uint32Array {
     return keyChange(generation, this.logKey(log, generation), this.logKey(log, generation - 1));
   }
 
-  /** Gives the verifier key of this server, in the form of C2SP's vkey. */
+  /** This server's public cosigning key, as a C2SP vkey. */
   get cosignerKey(): string {
     return formatVerifierKey(this.#cosigner);
   }
 
-  /** Gives the keys of all generations. */
+  /** Returns a log's signing keys of all generations. */
   logKeys(log: number): SignerKey[] {
     return Array.from({ length: this.#keys.generations }, (_, i) => this.logKey(log, i));
   }
 
-  /** Gives this server's signature of a checkpoint, as a line of a note. */
+  /** Returns this server's cosignature of a checkpoint, as a line of a C2SP signed note. */
   cosign(checkpoint: Checkpoint, timeS: number): string {
     return signatureLine(cosign(formatCheckpoint(checkpoint), this.#cosigner, timeS)).trimEnd();
   }
 
   /**
-   * Gives the whole note, signed by the log's key and this server, with the given lines of others.
+   * Returns a checkpoint as a C2SP signed note, signed by the log's key and by this server, plus
+   * the other servers' cosignature `lines`.
    */
   sign(
     log: number,
@@ -104,7 +118,9 @@ export class Signatures {
     return formatNote({ text, signatures: [own, ...others] });
   }
 
-  /** Gives the keys for people who write a policy. */
+  /**
+   * Rereads the secret file, and returns the public keys from which an auditor's policy is written.
+   */
   view(): ServerKeys {
     this.#keys = AuditKeys.read(this.#signer.secretFile);
     const { clusterId, server: serverId, zone, units } = this.#signer;

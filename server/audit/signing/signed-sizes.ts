@@ -10,21 +10,24 @@ import {
 import { dirname } from 'node:path';
 import { syncPath } from '../../system/files/sync-path.ts';
 
-/** A slot holds the size of a log twice. Slots never cross the end of a sector. */
+/**
+ * Bytes per log in the file: its signed size (u64), stored twice to detect corruption. A slot never
+ * spans 2 sectors.
+ */
 const SLOT_BYTES = 16;
 
 /**
- * Counts how many leaves of each audit log this server has signed at most. A cosignature promises
- * that its tree was the largest that the cosigner had seen. The file lies beside the audit logs,
- * for these may be removed and made anew from the books.
+ * Durably records the largest size of each audit log that this server has signed, because a
+ * cosignature promises that its tree was the largest seen. The file is separate from the audit
+ * stores, which may be deleted and rebuilt.
  */
 export class SignedSizes {
   readonly #fd: number;
   readonly #sizes: number[];
 
   /**
-   * There are `logs` logs. Makes the file if there is none, and empties a corrupt one. The stored
-   * checkpoints then tell what was signed.
+   * Opens the file for `logs` logs, creating it if necessary. A corrupt file is reset to zeros, and
+   * the stored checkpoints then show what was signed.
    */
   constructor(file: string, logs: number, onRepair: (file: string) => void = () => {}) {
     this.#fd = openSync(file, constants.O_RDWR | constants.O_CREAT, 0o600);
@@ -39,8 +42,8 @@ export class SignedSizes {
       onRepair(file);
     }
     this.#sizes = slots.map(sizeAt);
-    // After a failed sync of an earlier process the disk may lack what reads back, so everything is
-    // written anew. Later writes then never change the length of the file, and need only one sync.
+    // After an earlier process's failed sync, data may read back that is not on disk, so rewrite
+    // everything. Later writes then never change the file's length, and need only one sync.
     writeSync(this.#fd, bytes, 0, bytes.length, 0);
     fsyncSync(this.#fd);
     syncPath(dirname(file));
@@ -50,7 +53,10 @@ export class SignedSizes {
     return this.#sizes[log]!;
   }
 
-  /** Makes the sizes durable before it returns. Only then may a signature leave this server. */
+  /**
+   * Raises the recorded sizes to those of `heads`, and syncs them. Only then may a signature leave
+   * this server.
+   */
   raise(heads: readonly { readonly log: number; readonly size: number }[]): void {
     const higher = heads.filter(({ log, size }) => size > this.of(log));
     if (higher.length === 0) return;
@@ -61,7 +67,7 @@ export class SignedSizes {
       writeSync(this.#fd, slot, 0, SLOT_BYTES, log * SLOT_BYTES);
     }
     fdatasyncSync(this.#fd);
-    // After an error the next call must write the sizes again, so they change only now.
+    // Update memory last, so that the next call writes the sizes again after an error.
     for (const { log, size } of higher) this.#sizes[log] = size;
   }
 

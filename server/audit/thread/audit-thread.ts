@@ -24,8 +24,8 @@ const NOTHING_YET: LogProgress = {
 };
 
 /**
- * The thread that keeps a server's audit logs. The server continues without it, for everything in
- * the logs follows from the books.
+ * The main thread's handle on the worker thread that maintains the audit logs. The server keeps
+ * running if the worker dies, because the logs can be derived from the books.
  */
 export class AuditThread {
   readonly #worker: Worker;
@@ -60,17 +60,20 @@ export class AuditThread {
     });
   }
 
-  /** Gives the state of each log. There are none until the thread has begun. */
+  /** The last reported state of each audit log. Empty until the thread has started. */
   get progress(): readonly LogProgress[] {
     return this.#progress;
   }
 
-  /** Tells that the books of these units have new commits. */
+  /** Reports that the books of these units have new commits. */
   news(units: readonly number[]): void {
     this.#post({ kind: 'news', units });
   }
 
-  /** Fails with the error of the thread, or with `audit_off` if the thread has ended. */
+  /**
+   * Sends a request to the audit thread, and returns its result. Rejects with the thread's error,
+   * or with `audit_off` if the thread has ended.
+   */
   async ask<Name extends keyof Questions>(
     name: Name,
     about: Parameters<Questions[Name]>[0],
@@ -115,7 +118,10 @@ export class AuditThread {
     return asked;
   }
 
-  /** Nobody may wait for a dead thread, and everybody must see that it is dead. */
+  /**
+   * Handles the thread's end: rejects all pending and future requests, and shows the error in every
+   * log's progress.
+   */
   #die(error: string): void {
     if (this.#death !== null) return;
     const text = `audit_off: the audit log of this server has stopped: ${error}`;

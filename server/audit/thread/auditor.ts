@@ -19,23 +19,32 @@ import type { AuditTask, BooksState, KnownHeads, NextKeys } from './messages.ts'
 
 export interface AuditorDeps {
   readonly openBooks: (file: string) => FollowedBooks;
-  /** An audit file was corrupt and is being repaired, or the books of this generation are. */
+  /**
+   * Reports corruption: of an audit file, which is being repaired, or of the unit's books of this
+   * `generation`.
+   */
   readonly found: (finding: Finding, generation: number) => void;
   readonly nowMs: () => number;
   readonly isCrowded: () => boolean;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
 
-/** After each step of deleting from a store, the thread has this long for its other work. */
+/**
+ * Pause after each step of deleting old data from the stores, which leaves the thread time for
+ * other work.
+ */
 const SHRINK_PAUSE_MS = 40;
-/** The check works for this long at a time, and then pauses so many times as long unless it is late. */
+/**
+ * Time slice of the background check for corruption. Unless it is late, it then pauses for
+ * CHECK_PAUSES times as long.
+ */
 const CHECK_MS = 5;
 const CHECK_PAUSES = 19;
 const CHECK_PAUSE_MS_MAX = 5_000;
 
 /**
- * All audit logs of one server: the log of each unit follows the unit's books, and the log of
- * epochs follows the seals of all units. There are none until `hold` names them.
+ * Maintains all audit logs of one server, in the audit thread: each unit's log follows its books,
+ * and the log of epochs follows all units' seals. There are no logs until `hold` names them.
  */
 export class Auditor {
   readonly notary: Notary;
@@ -44,15 +53,21 @@ export class Auditor {
   readonly #deps: AuditorDeps;
   readonly #hasher = new Hasher(lanesWith(process.execArgv));
   readonly #signedSizes: SignedSizes;
-  /** Maps each unit that is held to its follower. */
+  /** The tailer that keeps each hosted unit's audit log up to date, by unit. */
   readonly #byUnit = new Map<number, Follower>();
-  /** The followers ascend by their units. */
+  /** The units' tailers, ascending by unit. */
   #followers: readonly Follower[] = [];
   #epochs: EpochsFollower | null = null;
-  /** Counts the keys that each unit has had, from unit 1 on, as far as other servers have told. */
+  /**
+   * The number of key generations of each unit, from unit 1 on, as reported by other servers. 0
+   * means unknown.
+   */
   #heardGenerations: readonly number[] = [];
   readonly #books = new Map<number, BooksState>();
-  /** These logs were rebuilt because they differed. Doing so again from the same books is no use. */
+  /**
+   * Logs that were rebuilt because other servers had a different root. Rebuilding again from the
+   * same books would not help.
+   */
   readonly #outvoted = new Set<number>();
   #checked = { atMs: 0, tookMs: 0 };
   #isChecking = false;
@@ -61,7 +76,7 @@ export class Auditor {
   #isShrinking = false;
   #sealsAreDue = true;
 
-  /** Throws `EvenkeelError` if the secret or the server's own key is not valid. */
+  /** Throws `EvenkeelError` if the secret file or the server's cosigning key is invalid. */
   constructor(task: AuditTask, deps: AuditorDeps) {
     const { clusterId, dataDir, units } = task;
     const { nowMs, log } = deps;
@@ -93,8 +108,8 @@ export class Auditor {
   }
 
   /**
-   * Keeps these logs from now on, which must ascend, and closes the files of all others. What this
-   * server has signed of them stays noted, so it signs no smaller tree if one comes back.
+   * Sets the logs to maintain, which must ascend, and closes the files of all others. Their signed
+   * sizes stay recorded, so no smaller tree is signed if a log returns.
    */
   hold(logs: readonly number[]): null {
     const units = logs.filter((log) => log !== EPOCHS_LOG);
@@ -126,7 +141,7 @@ export class Auditor {
     return null;
   }
 
-  /** Tells that the books of these units have new commits. */
+  /** Reports that the books of these units have new commits. */
   news(units: readonly number[]): void {
     for (const unit of units) this.#byUnit.get(unit)?.news();
   }
@@ -141,7 +156,7 @@ export class Auditor {
     return null;
   }
 
-  /** Has a store rebuilt, or checked if it is only suspect. */
+  /** Marks a corrupt store for a rebuild, or starts a check if it is only suspect. */
   found({ log, what, message }: Finding): null {
     const follower = this.#followerOf(log);
     if (what === 'suspect') follower?.checker.suspect();
@@ -149,23 +164,29 @@ export class Auditor {
     return null;
   }
 
-  /** Has a log rebuilt on whose root other servers agree against this one. */
+  /**
+   * Marks a log for a rebuild, because other servers agree on a different root. Does nothing if an
+   * earlier rebuild has not helped.
+   */
   outvoted(log: number): null {
-    // A store that has a checkpoint again has agreed with others since.
+    // A store that has a checkpoint again has agreed with other servers since its rebuild.
     const store = this.#followerOf(log)?.open?.store;
     if (store === undefined || (this.#outvoted.has(log) && store.checkpointSize === 0)) return null;
     this.#outvoted.add(log);
-    // The log of epochs is made of what the other stores say.
+    // The log of epochs is derived from the units' stores, so check those too.
     if (log === EPOCHS_LOG) for (const { checker } of this.#followers) checker.suspect();
     return this.found({ log, what: 'store', message: 'other servers have another root' });
   }
 
-  /** True if `work` has a store to remove. */
+  /** Whether a store is marked as corrupt, and waits for `work` to rebuild it. */
   get hasDamage(): boolean {
     return this.#all.some(({ open }) => open !== null && open.store.damage !== null);
   }
 
-  /** Takes rows that the storage thread has handed on. Their unit may have gone since. */
+  /**
+   * Accepts a commit's rows from the storage thread. Releases them if the unit is no longer hosted
+   * here.
+   */
   committed(commit: Commit): void {
     const follower = this.#byUnit.get(commit.unit);
     if (follower === undefined) release(this.#task.feed, commit);
@@ -173,8 +194,8 @@ export class Auditor {
   }
 
   /**
-   * Follows the books of one unit for one more step, unit after unit. Gives false if there was
-   * nothing to do.
+   * Does one step of background work, taking the units in round-robin order. Returns true if it
+   * should be called again at once.
    */
   work(): boolean {
     this.#followEpochs();
@@ -190,12 +211,12 @@ export class Auditor {
     }
     this.notary.keepEarly();
     if (this.#sealsAreDue) return true;
-    // What has failed is tried again with the next news, and not at once.
+    // Retry a failure at the next wake-up, not at once.
     this.#sealsAreDue = this.#epochs?.open === null || this.#isOpening;
     return isLate;
   }
 
-  /** True if `work` has left something for later. */
+  /** Whether `work` has deferred something, and should be called again soon. */
   get hasWaiting(): boolean {
     return (
       this.#isShrinking ||
@@ -205,7 +226,10 @@ export class Auditor {
     );
   }
 
-  /** Gives the sizes of the units' stores, but for those that are still being made from the books. */
+  /**
+   * The size of each unit's audit store in SQLite pages, omitting stores that are still being built
+   * from the books.
+   */
   get pages(): Map<number, Pages> {
     const pages = new Map<number, Pages>();
     for (const [unit, { open, progress }] of this.#byUnit)
@@ -222,7 +246,10 @@ export class Auditor {
     }));
   }
 
-  /** A checkpoint binds all epochs in it, so those of the units must cover the last of these. */
+  /**
+   * Whether checkpoints cover `epoch` in the log of epochs and in these units' logs. A checkpoint
+   * of the epochs commits to all its epochs, so the units' checkpoints must cover the last of them.
+   */
   covers(epoch: number, units: readonly number[]): boolean {
     const epochs = this.#epochs?.open?.store;
     const last = epochs?.guarded(() => epochs.checkpointOver(epoch))?.size;
@@ -252,14 +279,19 @@ export class Auditor {
     return null;
   }
 
-  /** Throws `unavailable` while nobody can read a log, for its generation is not known then. */
+  /**
+   * Returns the next key generation, and the rotation record for each unit that has not reached it.
+   * Throws `unavailable` while some unit's generation is unknown, and `no_secret` if the secret
+   * file has no further line.
+   */
   nextKeys(): NextKeys {
     const logs = this.#generations.map((count, i) => {
       if (count > 0) return { unit: i + 1, generation: count - 1 };
       throw new EvenkeelError('unavailable', `the audit log of unit ${i + 1} is not open`);
     });
     const generation = Math.min(...logs.map((log) => log.generation)) + 1;
-    // A rotation that is repeated after a lost answer looks like a new one that lacks its line.
+    // A rotation that is retried after a lost response looks like a new one whose secret is
+    // missing.
     if (generation > 1 && generation === this.signatures.view().generations) {
       const text = `no_secret: the secret file ends with line ${generation}, which already signs all logs, so the last rotation is complete; for another one, append a line on every server first`;
       throw new EvenkeelError('no_secret', text);
@@ -289,7 +321,10 @@ export class Auditor {
     this.#deps.found(finding, this.#books.get(finding.log)?.generation ?? 0);
   }
 
-  /** Checks the stores that are due, the longest unchecked first. Gives true if it must not pause. */
+  /**
+   * Runs one time slice of the background check for corruption, starting with the store unchecked
+   * for longest. Returns true if the check is late, and must not pause.
+   */
   #check(): boolean {
     const { nowMs } = this.#deps;
     const beganMs = nowMs();
@@ -336,12 +371,15 @@ export class Auditor {
     return Array.from({ length }, (_, i) => this.#byUnit.get(i + 1)?.open?.store ?? null);
   }
 
-  /** A server that holds all units must not be taken for one that lacks some. */
+  /**
+   * Whether this server hosts all units, but some stores are not open yet. It must then not be
+   * treated as a server with only some units.
+   */
   get #isOpening(): boolean {
     return this.#followers.length === this.#task.units && this.#stores.includes(null);
   }
 
-  /** Counts the keys that each unit has had, from unit 1 on. Nothing is known of one with 0. */
+  /** The number of key generations of each unit, from unit 1 on. 0 means unknown. */
   get #generations(): number[] {
     return Array.from({ length: this.#task.units }, (_, i) => {
       const own = this.#byUnit.get(i + 1)?.open?.log.generation ?? -1;
@@ -354,7 +392,10 @@ export class Auditor {
     this.#sealsAreDue = !this.#isOpening && this.#epochs?.follow(this.#stores) === true;
   }
 
-  /** A server may have joined with a secret file from before a rotation, and then can't sign. */
+  /**
+   * Returns an error text if the log's current key can't be derived, or ''. A server may have
+   * joined with a secret file from before a rotation.
+   */
   #keyProblem(log: number): string {
     try {
       this.signatures.logKey(log, this.#openLog(log)?.generation ?? 0);
@@ -370,7 +411,8 @@ export class Auditor {
       const open = this.#byUnit.get(number)?.open ?? null;
       return open && openLog(open.store, open.log, open.log.generation);
     }
-    // The log of epochs has no entries about keys. It takes the next key when the last unit does.
+    // The log of epochs has no key rotation records. It switches to the next key when the last unit
+    // does.
     const known = this.#generations.filter((count) => count > 0);
     const open = known.length === 0 ? null : (this.#epochs?.open ?? null);
     return open && openLog(open.store, open.log, Math.min(...known) - 1);

@@ -1,7 +1,12 @@
-/** With this flag V8 joins two vectors of WebAssembly into one of AVX2. Only x64 has the flag. */
+/**
+ * The V8 flag that merges 2 WebAssembly SIMD vectors into one AVX2 vector. It exists only on x64.
+ */
 export const JOIN_VECTORS_FLAG = '--experimental-wasm-revectorize';
 
-/** Tells how many messages a hasher is to take at once, in a process with these flags. */
+/**
+ * Returns how many messages the SIMD hasher should process at once, in a process with these Node
+ * flags.
+ */
 export function lanesWith(execArgv: readonly string[]): 4 | 8 {
   return execArgv.includes(JOIN_VECTORS_FLAG) ? 8 : 4;
 }

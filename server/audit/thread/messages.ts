@@ -6,70 +6,84 @@ import type { LogProgress } from '../log/progress.ts';
 import type { Cosignature, CosignedHead, LogHead } from '../signing/cosignature.ts';
 import type { ServerKeys, Signer } from '../signing/signatures.ts';
 
-/** The main thread starts the audit thread with this task. */
+/** The configuration with which the main thread starts the audit thread. */
 export interface AuditTask extends Signer {
   readonly dataDir: string;
   readonly feed: FeedEnd;
-  /** A leader takes no more transfers while its log is behind by more than this. */
+  /**
+   * Backpressure limit: a leader accepts no more transfers while its audit log is behind by more
+   * than this number of them.
+   */
   readonly lagMax: number;
-  /** Each store is checked within this time, or never with 0. */
+  /** Period within which each audit store is checked for corruption. 0 disables periodic checks. */
   readonly checkMs: number;
 }
 
 export interface BooksState {
   readonly unit: number;
-  /** This is `SqliteBooks.generation`. */
+  /** `SqliteBooks.generation`, which changes when the books' file is replaced. */
   readonly generation: number;
-  /** False while the books wait for a copy from another replica. */
+  /** False while corrupt books wait to be replaced by a snapshot from another replica. */
   readonly isUsable: boolean;
 }
 
 export interface NextKeys {
   readonly generation: number;
-  /** Each `body` has KEYS_WORDS. */
+  /** The body (KEYS_WORDS) of the key rotation record for each unit that needs one. */
   readonly changes: readonly { readonly unit: number; readonly body: Uint32Array }[];
 }
 
-/** The fields are those of GetSealHeadsResponse. */
+/**
+ * What a server knows for another server's log of epochs: the entries of the requested epochs, and
+ * each unit's number of key generations (0 if unknown).
+ */
 export interface KnownHeads {
   readonly entries: readonly Uint8Array[];
   readonly generations: readonly number[];
 }
 
-/** The main thread asks these questions. Each method maps a question to its answer. */
+/**
+ * The requests that the main thread sends to the audit thread. Each method's parameter is the
+ * request, and its return type the result.
+ */
 export interface Questions {
-  /** Keeps these logs from now on, which ascend. The files of all others are closed by the answer. */
+  /**
+   * Sets the logs to maintain, which must ascend. The files of all other logs are closed before the
+   * response.
+   */
   hold(logs: readonly number[]): null;
   booksChanged(books: BooksState): null;
-  /** Takes what an export has found in a store. */
+  /** Reports corruption that an export has found in an audit store. */
   found(finding: Finding): null;
-  /** Two other servers have another root for this log. */
+  /** Reports that 2 other servers have a different root for this log, which is then rebuilt. */
   outvoted(log: number): null;
-  /** Gives the heads of those of these logs that have grown since their newest checkpoint. */
+  /**
+   * Returns the size and root of those of these logs that have grown since their newest checkpoint.
+   */
   heads(logs: readonly number[]): readonly LogHead[];
   cosign(heads: readonly LogHead[]): readonly Cosignature[];
-  /** Signs, keeps and returns checkpoints that include the signatures of others. */
+  /** Signs, stores and returns checkpoints that include the other servers' cosignatures. */
   sign(items: readonly CosignedHead[]): readonly string[];
   keep(notes: readonly string[]): null;
-  /** Gives the newest checkpoint, or null if there is none. */
+  /** Returns a log's newest signed checkpoint, or null if there is none. */
   checkpoint(log: number): string | null;
-  /** Tells whether checkpoints of the log of epochs and of these units cover an epoch. */
+  /** Whether signed checkpoints cover the epoch, in the log of epochs and in these units' logs. */
   covers(asked: { readonly epoch: number; readonly units: readonly number[] }): boolean;
-  /** Gives the epochs for whose heads other servers must be asked. */
+  /** Returns the epochs whose unit log heads must be requested from other servers. */
   lackingEpochs(isBehind: boolean): readonly number[];
   knownHeads(epochs: readonly number[]): KnownHeads;
   takeHeads(heard: HeardEntries & KnownHeads): null;
   pages(nothing: null): ReadonlyMap<number, Pages>;
   keys(nothing: null): ServerKeys;
   /**
-   * Gives the new keys for units that lack the next generation. Fails with `no_secret` if the
-   * secret file has no line for it.
+   * Returns the key rotation records for the units that have not reached the next key generation.
+   * Fails with `no_secret` if the secret file has no line for it.
    */
   nextKeys(nothing: null): NextKeys;
 }
 
 export type ToAudit =
-  /** `news` tells that the books of these units have new commits. */
+  /** Reports that the books of these units have new commits. */
   | { readonly kind: 'news'; readonly units: readonly number[] }
   | {
       readonly kind: 'ask';
@@ -80,7 +94,10 @@ export type ToAudit =
   | { readonly kind: 'close' };
 
 export type FromAudit =
-  /** `generation` is that of the unit's books, as the thread was last told. */
+  /**
+   * Reports corruption. `generation` is the last generation of the unit's books that the thread was
+   * told of.
+   */
   | { readonly kind: 'found'; readonly finding: Finding; readonly generation: number }
   | { readonly kind: 'progress'; readonly logs: readonly LogProgress[] }
   | { readonly kind: 'answer'; readonly id: number; readonly answer: unknown }

@@ -3,9 +3,12 @@ import type { Server } from '../../core/server/server.ts';
 import type { Finding } from '../log/damage.ts';
 import type { AuditThread } from './audit-thread.ts';
 
-/** Passes findings of corrupt files to whoever repairs them, and keeps the audit off corrupt books. */
+/**
+ * Routes reports of corruption to the books or the audit thread for repair, and stops the audit
+ * thread from reading corrupt books.
+ */
 export class Repairs {
-  /** Counts the corrupt audit files found since the start. */
+  /** Number of corrupt audit files found since the server started. */
   corruptions = 0;
   readonly #core: Pick<Server, 'units' | 'unit'>;
   readonly #thread: Pick<AuditThread, 'ask'>;
@@ -22,7 +25,10 @@ export class Repairs {
     this.#hasOtherReplica = hasOtherReplica;
   }
 
-  /** The only replica of a unit is read even if it is corrupt, as far as its checksums hold. */
+  /**
+   * Whether the unit's books may be read for auditing. Corrupt books may only if there is no other
+   * replica, and then as far as their checksums hold.
+   */
   isUsable(unit: number): boolean {
     const books = this.#booksOf(unit);
     return books !== undefined && (books.corruption === null || !this.#hasOtherReplica(unit));
@@ -32,19 +38,22 @@ export class Repairs {
     return this.#booksOf(unit)?.generation ?? 0;
   }
 
-  /** Tells the thread of books that were found corrupt or were replaced. */
+  /** Notifies the audit thread of books that were found corrupt or were replaced. */
   tellBooks(): void {
     for (const { unit, books } of this.#core.units) {
       const [generation, isUsable] = [this.generationOf(unit), this.isUsable(unit)];
       const state = `${generation} ${isUsable}`;
       if (this.#told.get(books) === state) continue;
       this.#told.set(books, state);
-      // A thread that has ended has told so.
+      // A thread that has ended has reported that itself.
       this.#thread.ask('booksChanged', { unit, generation, isUsable }).catch(() => {});
     }
   }
 
-  /** The reading began at this generation of the books. The thread repairs its own files. */
+  /**
+   * Handles corruption that the audit thread has found. Its own files are only counted, because it
+   * repairs them. Books are marked as corrupt unless they were replaced since `generation`.
+   */
   foundByThread({ log, what, message }: Finding, generation: number): void {
     if (what !== 'books') this.corruptions += 1;
     else if (generation === this.generationOf(log)) this.#booksOf(log)?.noteCorruption(message);

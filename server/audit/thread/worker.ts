@@ -7,9 +7,11 @@ import { blamingBooks } from '../log/damage.ts';
 import { Auditor } from './auditor.ts';
 import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
 
-/** The audit thread of a server. It answers questions between two steps of its work. */
+/** The audit thread of a server. It serves the main thread's requests between steps of its work. */
 const port = parentPort!;
-/** The thread looks for work that no message announces at the first interval while some waits. */
+/**
+ * Polling interval for deferred work and progress reports. IDLE_MS applies when nothing is waiting.
+ */
 const PROGRESS_MS = 100;
 const IDLE_MS = 2_000;
 
@@ -87,7 +89,7 @@ function workOn(): void {
   setImmediate(slice);
 }
 
-/** A step that has failed is tried again, and a seal that is spread out goes on. */
+/** Sets the polling interval. Polling retries failed steps, and continues a paced seal. */
 function lookIn(ms: number): void {
   clearInterval(timer);
   timer = setInterval(() => {
@@ -112,7 +114,7 @@ async function answer({ id, name, about }: ToAudit & { kind: 'ask' }): Promise<v
     post({ kind: 'failed', id, code: String(code), message });
   }
   if (auditor.hasDamage || name === 'booksChanged') workOn();
-  // A checkpoint may have been signed or kept.
+  // A checkpoint may have been signed or stored.
   tellProgress();
 }
 
