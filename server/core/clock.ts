@@ -1,7 +1,10 @@
+/** The time source that the host injects, so that the simulator can control time. */
 export interface Clock {
-  /** Milliseconds that never go back; use them for waits and ages only. */
+  /** Monotonic time in ms. Use it only for timeouts and ages. */
   monotonicMs(): number;
-  /** Nanoseconds since the epoch, which may jump; use them for the timestamps of entries only. */
+  /**
+   * Wall-clock time in ns since 1970, which may jump. Use it for timestamps, never for timeouts.
+   */
   wallNs(): bigint;
 }
 

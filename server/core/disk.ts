@@ -1,21 +1,20 @@
 import { EvenkeelError } from './error.ts';
 
 /**
- * A disk holds the files of one server's log in one flat folder. The log uses this interface alone,
- * so that the simulator can tear, lose and corrupt files under the very same code.
+ * The file system as a server's write-ahead log sees it: one flat folder. The log does no other
+ * I/O, so the simulator can tear, lose and corrupt files under the production code.
  *
- * Reads answer at once. Writes and syncs of one file complete later, in the order of their calls.
- * Data is durable only once a sync that was called after its write completed has completed.
+ * Reads are synchronous. Writes and syncs of one file complete asynchronously, in call order. Data
+ * is durable only when a sync completes that was called after the write completed.
  */
 export interface Disk {
-  /** The names are sorted. */
+  /** Returns the names of all files, sorted. */
   list(): string[];
-  /** The size is 0 if there is no such file. */
+  /** Returns the file's size in bytes, or 0 if it doesn't exist. */
   size(name: string): number;
   /**
-   * The result has up to `length` bytes from `offset`, fewer at the end of the file. The caller
-   * owns the array, which starts at a multiple of 8 bytes in its buffer. An unreadable sector (EIO)
-   * throws a DiskError.
+   * Returns up to `length` bytes from `offset`, fewer at the end of the file. The caller owns the
+   * array, which is 8-byte aligned. Throws DiskError for an unreadable sector (EIO).
    */
   read(name: string, offset: number, length: number): Uint8Array;
   /**
@@ -25,16 +24,18 @@ export interface Disk {
   write(name: string, offset: number, chunks: readonly Uint8Array[], done: DiskDone): void;
   /** Makes every completed write of the file durable, with the file's size and name. */
   sync(name: string, done: DiskDone): void;
-  /** Does the writes in their order, and syncs the file if all went well. There must be one. */
+  /**
+   * Performs the writes in order, then syncs the file if all succeeded. `writes` must not be empty.
+   */
   writeAndSync(name: string, writes: readonly DiskWrite[], done: DiskDone): void;
-  /** The file is durably gone when `done` is called. */
+  /** Deletes the file. The deletion is durable when `done` is called. */
   remove(name: string, done: DiskDone): void;
   /**
-   * Hints that a segment is full, so that the disk may keep it in less room. All other operations
-   * go on to work as if it had not.
+   * Hints that a log segment is full, so that the disk may compress it. Compression is transparent
+   * to all other operations.
    */
   compress?(name: string): void;
-  /** The free space is shared with other programs on the same disk. */
+  /** Returns the free space of the file system, which other programs may use up too. */
   freeBytes(): number;
 }
 
@@ -44,12 +45,12 @@ export interface DiskWrite {
 }
 
 /**
- * `error` is null on success. After a failed write or sync the process must stop. The disk never
- * calls this before the operation itself has returned.
+ * Completion callback of a disk operation, never called synchronously. `error` is null on success.
+ * After a failed write or sync the process must stop.
  */
 export type DiskDone = (error: Error | null) => void;
 
-/** The disk refused an operation; the error's code is `disk_failed`. */
+/** A failed disk operation, with the code `disk_failed`. */
 export class DiskError extends EvenkeelError {
   constructor(operation: string, name: string, cause: unknown) {
     const reason = cause instanceof Error ? cause.message : String(cause);

@@ -1,4 +1,4 @@
-/** Every error that a caller may react to has a stable code; the message is for people. */
+/** An error with a stable `code` that callers may act on. The message is for people. */
 export class EvenkeelError extends Error {
   readonly code: string;
   /** True only if it is certain that nothing of the request was done. */

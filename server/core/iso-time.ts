@@ -1,4 +1,4 @@
-/** Writes a time from 1970 on as `Date.toISOString` does, which the core may not use. */
+/** Formats ms since 1970 like `Date.toISOString`. The deterministic core may not use `Date`. */
 export function isoTime(ms: number): string {
   let [year, month, day] = [1970, 0, Math.floor(ms / 86_400_000)];
   const leapDay = (): number => Number(year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0));

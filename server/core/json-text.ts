@@ -1,13 +1,19 @@
-/** Our own files need a fraction of this, and `JSON.parse` takes some 60 bytes of memory a level. */
+/**
+ * Maximum nesting depth. `JSON.parse` takes about 60 bytes of memory per level, and real files need
+ * far fewer levels.
+ */
 const DEPTH_MAX = 64;
-/** Checking a value against a schema costs far more than the two bytes that it may take. */
+/**
+ * Default limit on the number of values in a text. A value may take only 2 bytes, but costs far
+ * more to validate against a schema.
+ */
 const VALUES_MAX = 200_000;
 const NAME_SHOWN_MAX = 60;
 
 /**
- * Parses JSON that a person has written or handed over. Throws SyntaxError if it is no JSON, and
- * RangeError if it is too deep, has too many values, or gives a key twice in one object, where
- * `JSON.parse` would drop the first value. A RangeError quotes no value, which may be a secret.
+ * Parses untrusted JSON. Throws SyntaxError if it is malformed, and RangeError if it is too deep,
+ * has too many values, or repeats a key in one object (`JSON.parse` would drop the first value). A
+ * RangeError never quotes a value, which may be a secret.
  */
 export function parseJson(text: string, valuesMax: number = VALUES_MAX): unknown {
   const twice = scan(text, valuesMax);
@@ -27,9 +33,12 @@ interface Twice {
   readonly second: number;
 }
 
-/** Checks the limits, and finds the first repeated key. That only counts if the text is JSON. */
+/**
+ * Enforces the limits on depth and values, and returns the first duplicate key, or null. The result
+ * is meaningful only if the text is valid JSON.
+ */
 function scan(text: string, valuesMax: number): Twice | null {
-  /** For each open object, the offsets of its keys. A list has null. */
+  /** Stack of open containers: the offsets of an object's keys, or null for an array. */
   const open: (Map<string, number> | null)[] = [];
   let twice: Twice | null = null;
   let values = 0;
@@ -59,7 +68,10 @@ function scan(text: string, valuesMax: number): Twice | null {
   return twice;
 }
 
-/** Gives the offset after the closing quote, or the end of the text if there is none. */
+/**
+ * Returns the offset after the quote that closes the JSON string at `start`, or the text's length
+ * if it is unterminated.
+ */
 export function endOfString(text: string, start: number): number {
   for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
     let escapes = 0;

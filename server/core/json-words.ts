@@ -1,8 +1,8 @@
 const WORD_BYTES = 4;
 
 /**
- * The words are the length of the text in bytes and the text, filled up to whole words with zeros.
- * Null gives no words.
+ * Encodes a value as JSON in 32-bit words: the length in bytes, then the zero-padded UTF-8 text.
+ * Null encodes as no words.
  */
 export function encodeJson(value: object | null): Uint32Array {
   if (value === null) return new Uint32Array(0);
@@ -14,8 +14,8 @@ export function encodeJson(value: object | null): Uint32Array {
 }
 
 /**
- * Throws RangeError, TypeError or SyntaxError if the words are no JSON text. The caller must check
- * the content.
+ * Reverses `encodeJson`. Throws RangeError, TypeError or SyntaxError on malformed input. The caller
+ * must validate the content.
  */
 export function decodeJson(words: Uint32Array): unknown {
   if (words.length === 0) return null;

@@ -1,507 +1,702 @@
 /**
- * These are the limits of one server. docs/reference/limits.md lists those that users meet, and
- * points here for the others.
+ * The limits and timeouts of one server. docs/reference/limits.md lists those that users meet, and
+ * refers to this file for the rest.
  */
 
 /**
- * A unit's leader may have proposed this many entries that are not applied yet. More would only add
- * latency.
+ * Maximum number of entries that a unit's leader has proposed but not yet applied. A deeper
+ * pipeline would only add latency.
  */
 export const IN_FLIGHT_ENTRIES_MAX = 8;
 /**
- * A unit's leader holds this much for its next entries; beyond that, requests are refused as
- * overloaded.
+ * Maximum bytes of requests that a unit's leader queues for its next entries. Beyond it, requests
+ * are refused as overloaded.
  */
 export const QUEUED_BYTES_MAX = 32 << 20;
 /**
- * A unit may have applied this much that the books don't hold yet; beyond that it stops applying.
+ * Maximum bytes that a unit has applied but not yet written back to its SQLite books. At this size
+ * it stops applying entries.
  */
 export const DIRTY_BYTES_MAX = 64 << 20;
 /**
- * Beyond this much unfolded data a leader takes no new entry, so that it pushes back before it has
- * to stop applying.
+ * Backpressure threshold: with this many bytes not yet written back to the books, a leader proposes
+ * no new entry, so that it need not stop applying at DIRTY_BYTES_MAX.
  */
 export const DIRTY_BYTES_SLOW = 32 << 20;
 /**
- * The books get a commit when this much is unfolded, or after WRITE_BACK_AGE_MS, if none is under way.
- * A commit has a busy account only once, so large ones cost less a transfer. Larger ones
- * than this save little, and hold up the logic thread for longer than a full batch does.
+ * Size of dirty (only in memory) state that triggers a write-back to the unit's books. A write-back
+ * stores a busy account only once, so large ones cost less per transfer. Larger ones than this save
+ * little, and block the logic thread for longer than a full batch does.
  */
 export const WRITE_BACK_BYTES = 8 << 20;
+/**
+ * Usual interval between write-backs of a unit's dirty state to its books, unless WRITE_BACK_BYTES
+ * is reached first.
+ */
 export const WRITE_BACK_AGE_MS = 500;
 /**
- * A unit that applies this much while it waits is busy, and waits up to WRITE_BACK_AGE_MS more, so often
- * at the most. Some hundred rows with scattered ids or user data already make each commit rewrite whole
- * indexes.
+ * A unit that dirties this many bytes while its write-back is postponed counts as busy, and
+ * postpones it again by up to WRITE_BACK_AGE_MS. Batching pays, because a few hundred rows with
+ * scattered ids or user data already make each commit rewrite whole indexes.
  */
 export const WRITE_BACK_BUSY_BYTES = 64 << 10;
+/** Maximum number of times in a row that a busy unit postpones a write-back. */
 export const WRITE_BACK_DELAYS_MAX = 3;
-/** The first of these waits takes only this much, because a small commit costs nearly as much as any. */
+/**
+ * Dirty bytes from which a due write-back is postponed for the first time. The threshold is low
+ * because a small SQLite commit costs nearly as much as a large one.
+ */
 export const WRITE_BACK_STEADY_BYTES = 2 << 10;
 /**
- * A far server's folds wait for a round of questions to all leaders (promotion/hold.ts). Rounds begin
- * at least HOLD_ROUND_MS_PER_UNIT apart for each unit, and HOLD_IDLE_ROUND_MS apart while no fold waits.
+ * Minimum interval, per unit, between the rounds in which a remote-city server asks all leaders for
+ * their commit indexes. Its write-backs wait for such a round, so that it can be promoted after a
+ * disaster (promotion/hold.ts).
  */
 export const HOLD_ROUND_MS_PER_UNIT = 5;
+/**
+ * Minimum interval between a remote-city server's polls of the leaders' commit indexes while no
+ * write-back waits for one (promotion/hold.ts).
+ */
 export const HOLD_IDLE_ROUND_MS = 250;
 /**
- * While no peer's log grows, rounds are this much further apart. They don't end altogether, because a
- * late ack can commit an entry that was written before.
+ * Extra interval between a remote-city server's polls of the leaders' commit indexes while no
+ * peer's log grows. Polling never stops, because a late ack can commit an entry that was written
+ * earlier.
  */
 export const HOLD_STILL_ROUND_MS = 5_000;
 /**
- * If no round has ended for this long, a fold goes on without one once DIRTY_BYTES_SLOW are
- * unfolded.
+ * If a remote-city server has completed no poll of the leaders' commit indexes for this long, a
+ * held write-back proceeds anyway once DIRTY_BYTES_SLOW are dirty.
  */
 export const HOLD_STALL_MS = 5_000;
-/** A gateway holds this much of unanswered requests; beyond that it reads no more. */
+/**
+ * Maximum bytes of unanswered requests in a gateway. Beyond it, the gateway stops reading from
+ * clients (backpressure).
+ */
 export const GATEWAY_BYTES_MAX = 64 << 20;
 export const GATEWAY_REQUESTS_MAX = 65_536;
 /**
- * A bundle keeps all its memory until its last result. So while a gateway holds more than this, it
- * bundles by pairs of units, and a unit that is down ties up no more than its own transfers.
+ * Gateway backlog, in bytes, above which single transfers are coalesced only with others between
+ * the same two units. A coalesced request keeps all its memory until its last result, so a unit
+ * that is down would otherwise tie up the memory of other units' transfers.
  */
 export const GATEWAY_MIXING_BYTES_MAX = GATEWAY_BYTES_MAX / 4;
 /**
- * A gateway begins requests that may change the books as long as answers take no longer than this
- * on average. Requests are weighed by their bytes (a transfer has some 128), while each read counts
- * as one.
+ * Latency target of admission control for writes: a gateway admits only as many as keep the average
+ * response time below it.
  */
 export const WRITES_ANSWER_MS_MAX = 100;
+/**
+ * Bounds and initial value of a gateway's adaptive limit on the bytes of writes in flight. A
+ * transfer has about 128 bytes.
+ */
 export const WRITES_UNDER_WAY_BYTES = { min: 64 << 10, start: 2 << 20, max: 16 << 20 } as const;
+/** Latency target of admission control for reads. */
 export const READS_ANSWER_MS_MAX = 100;
+/** Bounds and initial value of a gateway's adaptive limit on the number of reads in flight. */
 export const READS_UNDER_WAY = { min: 2, start: 8, max: 4_096 } as const;
 /**
- * A single call waits this long for its turn before it is refused as overloaded. Streams wait on,
- * and are read no further.
+ * Maximum time that a unary call waits in the admission queue before it is refused as overloaded.
+ * Streams keep waiting, and are not read meanwhile.
  */
 export const ADMISSION_WAIT_MS_MAX = 2_000;
-/** The gateway looks for calls that have waited too long at this interval. */
+/**
+ * Interval at which the gateway checks its admission queues for calls that have waited too long.
+ */
 export const LATE_LOOK_MS = 100;
-/** A request that has been under way for this long no longer keeps others from beginning. */
+/**
+ * Time after which a request in flight no longer counts against the admission limit, so that a
+ * stalled unit doesn't block requests to other units.
+ */
 export const ADMISSION_HELD_MS_MAX = 1_000;
-/** While others wait, a client may begin this much in its turn. */
+/**
+ * Quantum of the admission queue's deficit round robin: the bytes of writes that a client may start
+ * per round while other clients wait.
+ */
 export const WRITES_QUANTUM_BYTES = 32 << 10;
 export const READS_QUANTUM = 1;
-/** Others leave room for a caller for this long after it has asked. */
+/** Time for which admission control keeps capacity for a caller after its last request. */
 export const CALLER_PRESENT_MS = 1_000;
-/** A small caller has at most `each` unanswered. All of them share a `reserve` of room. */
+/**
+ * Admission control for small callers: one with at most `each` bytes of unanswered writes is small,
+ * and all small callers share `reserve` bytes of extra capacity.
+ */
 export const WRITES_SMALL_BYTES = { each: 2 << 10, reserve: 16 << 10 } as const;
+/**
+ * Admission control for small callers: one with at most `each` unanswered reads is small, and all
+ * small callers share `reserve` extra reads in flight.
+ */
 export const READS_SMALL = { each: 2, reserve: 4 } as const;
 /**
- * Beside a small caller, another begins no write while it has this much under way. So full
- * requests go one at a time.
+ * While a small (low-volume) caller is active, another caller starts no write while it has this
+ * many bytes in flight. Full-size requests then run one at a time, which protects the small
+ * caller's latency.
  */
 export const WRITES_BESIDE_SMALL_BYTES = 256 << 10;
 /**
- * Beside a small caller a request begins its part in a further unit only while it has less than
- * this under way. So no server applies a whole full request in one turn.
+ * While a small (low-volume) caller is active, a request sends its part for a further unit only
+ * while it has fewer bytes than this in flight. No server then applies a whole full-size request in
+ * one event-loop iteration.
  */
 export const PARTS_BESIDE_SMALL_BYTES = 128 << 10;
-/** A part that has waited begins after a pause as long as the one before it took, up to this. */
+/**
+ * Maximum pause between a large request's parts for different units when they are sent one by one.
+ * Each pause is as long as the previous part took, up to this limit.
+ */
 export const PART_PAUSE_MS_MAX = 40;
 /**
- * One sub-batch sends at most this many open crossings to a far unit, except for chains, which go
- * whole. Its bytes stay well under ENTRY_BYTES_FULL.
+ * Maximum number of open cross-unit transfers (crossings) in one sub-batch to the deciding unit,
+ * except that chains are never split. It keeps the sub-batch well under ENTRY_BYTES_FULL.
  */
 export const DECIDE_ITEMS_MAX = 4_096;
-/** This many decide sub-batches may be on their way to one far unit. */
+/** Maximum number of sub-batches of cross-unit transfers in flight to one deciding (far) unit. */
 export const DECIDES_IN_FLIGHT_MAX = 8;
-/** One expire entry lists at most this many pending transfers; more wait for the next entry. */
+/**
+ * Maximum number of pending transfers that one log entry expires. The rest wait for the next entry.
+ */
 export const EXPIRE_ITEMS_MAX = 256;
 /**
- * The registry holds at most this many ledgers, because every server keeps them all in memory, and
- * lists them in one answer.
+ * Maximum number of ledgers in a cluster. Every server keeps them all in memory, and lists them in
+ * one response.
  */
 export const LEDGERS_MAX = 4_096;
 /**
- * A unit's filter for ids that don't ascend with time may take this much memory. It is made when
- * the first such ids come.
+ * Maximum memory of a unit's filter of existing transfer ids, which saves look-ups in the books.
+ * The filter is built only once ids arrive that don't ascend with time.
  */
 export const ID_FILTER_BYTES_MAX = 64 << 20;
+/**
+ * Number of ids per window in which a unit counts its look-ups in the books, to decide whether to
+ * build its id filter.
+ */
 export const ID_FILTER_WINDOW_IDS = 65_536;
-/**
- * The filter gets this many ids of the books at a time, and at most this often. A slice in each turn
- * would double the time of every request meanwhile.
- */
+/** Number of ids that a unit loads from its books into its id filter at a time. */
 export const ID_FILTER_SLICE_IDS = 2_048;
-export const ID_FILTER_SLICE_MS = 20;
 /**
- * One look-up request carries at most this many ids, and an account-transfers page has at most this
- * many rows.
+ * Minimum interval between loads of ids into a unit's id filter. Loading in every event-loop
+ * iteration would double the latency of all requests meanwhile.
  */
+export const ID_FILTER_SLICE_MS = 20;
+/** Maximum number of ids in one look-up request, and of rows in one page of a query. */
 export const READ_ROWS_MAX = 8_190;
-/** One call reads the statements of at most this many accounts. */
+/** Maximum number of accounts whose statements one call reads. */
 export const STATEMENTS_MAX = 256;
 
 /**
- * A consistent read, and a look-up of a transfer that only one of its units has booked, end as
- * unavailable after this time. That outlasts an election, and is less than a client waits.
+ * Timeout of a consistent read, and of a look-up of a transfer that only one of its two units has
+ * booked. They then fail as unavailable. It is longer than an election, and shorter than a client's
+ * timeout.
  */
 export const READ_WAIT_MS_MAX = 5_000;
-/** Such a read asks a unit again after a pause between these bounds. */
+/** Minimum pause before a waiting read, such as a consistent read, asks a unit again. */
 export const READ_PAUSE_MS_MIN = 1;
+/** Maximum pause before a waiting read, such as a consistent read, asks a unit again. */
 export const READ_PAUSE_MS_MAX = 50;
-/** Units note their crossings for a consistent read this long, and twice as long in each repeat. */
+/**
+ * Time for which units journal their cross-unit transfers on behalf of a consistent read. It
+ * doubles each time that the read restarts.
+ */
 export const MARK_KEPT_MS = 1_000;
-/** A unit keeps at most this much of these notes, which is about 180,000 crossings. */
+/**
+ * Maximum size of the journal of cross-unit transfers that a unit keeps for consistent reads: about
+ * 180,000 transfers.
+ */
 export const JOURNAL_BYTES_MAX = 32 << 20;
-/** A report of the notes must fit into a message. After a longer one the read begins again. */
+/**
+ * Maximum size of a unit's report of its journaled cross-unit transfers, which must fit in one
+ * message. If a report is larger, the consistent read restarts.
+ */
 export const REPORT_BYTES_MAX = 3 << 20;
 /**
- * A unit answers as of a cut by undoing the newer rows of the accounts that are read. If they are
- * more than this, the read begins again with a newer cut.
+ * Maximum number of rows that a unit rolls back to show accounts as of a consistent cut. If more
+ * rows are newer than the cut, the read restarts with a newer cut.
  */
 export const NEWER_ROWS_MAX = 200_000;
 
-/**
- * One call lists at most this many open crossings, and a home unit's leader looks at as many for
- * each far unit.
- */
+/** Maximum and default number of open cross-unit transfers (crossings) that one call lists. */
 export const CROSSINGS_LISTED_MAX = 1_000;
 
-/** One answer holds 256 KiB of a unit's seal; a longer seal is asked for in parts. */
+/**
+ * Maximum size of one response with a unit's epoch seal (balance snapshot): 256 KiB. A longer seal
+ * is fetched in chunks.
+ */
 export const SEAL_ANSWER_WORDS_MAX = 65_536;
 
 /**
- * One call of a paging read looks at no more rows or accounts than this. Its page may then end
- * short, and its token leads on.
+ * Maximum number of rows that one call of a paged read scans. The page may then be short, and its
+ * token continues the scan.
  */
 export const READ_SCAN_ROWS_MAX = 8_192;
+/**
+ * Maximum number of accounts that one call of a paged read scans. The page may then be short, and
+ * its token continues the scan.
+ */
 export const READ_SCAN_ACCOUNTS_MAX = 16_384;
-/** A page of accounts with past balances ends once about this many rows were read for them. */
+/**
+ * Approximate limit on the rows read to compute past balances for one page of accounts. The page
+ * ends when it is reached.
+ */
 export const READ_HISTORY_ROWS_MAX = 512;
-/** A page or look-up with notes has at most this many rows, so that its answer stays below 4 MiB. */
+/**
+ * Maximum number of rows in a page or look-up that includes transfer notes, which keeps the
+ * response below 4 MiB.
+ */
 export const NOTED_ROWS_MAX = 2_000;
-/** A unit is asked for this many notes at a time, and one search by reference examines as many. */
+/**
+ * Maximum number of transfer notes that are requested from a unit at a time, or examined in one
+ * search by reference.
+ */
 export const NOTE_KEYS_MAX = 512;
-/** The records and packed notes of one request have at most this many bytes, and so fit an entry. */
+/**
+ * Maximum bytes of one request's transfers and packed notes, so that the request fits in a log
+ * entry.
+ */
 export const NOTED_REQUEST_BYTES_MAX = 1 << 20;
-/** A page of transfers from which a caller's rights have removed rows is filled from this many pages. */
+/**
+ * Maximum number of pages that are read to fill one page of transfers, when the caller's access
+ * rights filter rows out.
+ */
 export const SCOPED_PAGES_MAX = 64;
-/** One call erases the notes of at most this many transfers. */
+/** Maximum number of transfers whose notes one call erases. */
 export const ERASED_IDS_MAX = 256;
-/** For a page over many units each unit gives at least this many rows, or twice its even share. */
+/**
+ * Minimum number of rows requested from each unit for a page that merges many units. A unit is
+ * asked for twice its even share if that is more.
+ */
 export const READ_UNIT_ROWS_MIN = 512;
 
 /**
- * Reads of a unit are answered for this long in each turn; the others wait for the next turn. A
- * transfer takes several turns, and may wait for this long in each.
+ * Time budget for a unit's reads in one event-loop iteration; further reads wait for the next. A
+ * transfer takes several iterations, and may be delayed by this budget in each.
  */
 export const READ_TURN_MS = 1;
-/**
- * A feed gives at most this many events at once, and reads at most this many rows of the books for
- * their balances, which takes some 8 ms.
- */
+/** Maximum number of events that a change feed returns at a time. */
 export const FEED_EVENTS_MAX = 256;
+/**
+ * Maximum number of rows that a change feed reads from the books at a time to compute its events'
+ * balances. That takes about 8 ms.
+ */
 export const FEED_ROWS_MAX = 1_024;
 /**
- * A feed carries on the balances of this many accounts, in 4.3 MiB, and looks up those of others
- * again.
+ * Number of accounts whose running balances a change feed caches, in 4.3 MiB. The balances of other
+ * accounts are looked up again.
  */
 export const FEED_ACCOUNTS_MAX = 65_536;
 
 /**
- * A request without an answer is sent again after this many times the unit's recent answer time,
- * within these bounds, and twice as late with every try. A loss mostly shows in another way (a new
- * leader, a broken connection), and repeating a request that only waits makes it wait longer.
+ * Resend timeout of an unanswered request, as a multiple of the unit's recent response time. It
+ * doubles with every try. It is generous because a loss usually shows sooner (a new leader, a
+ * broken connection), and resending a request that is merely queued delays it further.
  */
 export const RESEND_ANSWER_TIMES = 5;
+/** Lower bound of the timeout after which an unanswered request to a unit is resent. */
 export const RESEND_MS_MIN = 1_000;
+/** Upper bound of the timeout after which an unanswered request to a unit is resent. */
 export const RESEND_MS_MAX = 20_000;
 /**
- * A server without a copy of the unit waits only this long for a leader that is out of touch, and
- * then asks the unit's other servers.
+ * Time that a server without a replica of a unit waits for a response from an unreachable leader,
+ * before it tries the unit's other servers.
  */
 export const OUT_OF_TOUCH_ANSWER_MS = 200;
 /**
- * In a cluster of more than three servers, a gateway with this many unanswered requests gathers those
- * for one leader for this share of the time that answers take, and for this long at most.
+ * Number of unanswered requests from which a gateway delays requests briefly to batch them per
+ * leader. It applies only in clusters of more than 3 servers.
  */
 export const GATHER_UNANSWERED_MIN = 256;
+/** A busy gateway's batching delay, as a fraction of the current response time. */
 export const GATHER_ANSWER_SHARE = 1 / 8;
+/** Upper bound of a busy gateway's batching delay. */
 export const GATHER_MS_MAX = 10;
-/** Answers are assumed to take this long before the first has come. */
+/** Initial estimate of a unit's response time, until responses have been measured. */
 export const ANSWER_MS_AT_FIRST = 500;
 /**
- * A refused request waits this long, doubling up to the maximum, unless a new leader is known
- * before.
+ * Initial exponential backoff of a request that a unit's server has refused. A new leader ends the
+ * wait early.
  */
 export const REFUSED_MS_MIN = 5;
+/** Maximum backoff of a request that a unit's server has refused. */
 export const REFUSED_MS_MAX = 100;
 /**
- * An event that must wait for an open crossing is asked again after this time, doubling up to the
- * maximum.
+ * Initial exponential backoff of an event whose result depends on an undecided cross-unit transfer.
  */
 export const IN_FLIGHT_MS_MIN = 5;
+/**
+ * Upper bound of the exponential backoff of an event whose result depends on an undecided
+ * cross-unit transfer.
+ */
 export const IN_FLIGHT_MS_MAX = 100;
 /**
- * Such an event waits at least this share of the time that its request has waited, because each
- * question costs an entry.
+ * Minimum pause before a blocked event is retried, as a fraction of the time that its request has
+ * already waited. Each retry costs a log entry.
  */
 export const IN_FLIGHT_WAITED_SHARE = 0.1;
-/** A request whose events wait for undecided money ends as unavailable after so long without a result. */
+/**
+ * Time without progress after which a request fails as unavailable, if its events wait for
+ * undecided cross-unit transfers.
+ */
 export const UNDECIDED_MS_MAX = 10_000;
 /**
- * A chain that has learnt what to try next is sent again at once, for so many rounds in a row. After
- * that it pauses like all others.
+ * Maximum number of consecutive rounds in which a chain is resent without backoff, because its last
+ * attempt showed what to try next.
  */
 export const PROMPT_ROUNDS_MAX = 32;
-/** For each balancing member of a chain so many such attempts count as progress, and need no pause. */
+/**
+ * Number of attempts with a corrected amount, per balancing transfer of a chain, that count as
+ * progress and so need no backoff.
+ */
 export const ATTEMPTS_PER_GUESS = 4;
 /**
- * A round sends at least so many of a request's unfinished transfers and chains. More go while the
- * request has sent no more than so many times its own size and its results.
+ * Minimum number of a request's unfinished transfers and chains that the gateway sends in one
+ * round, even when the request's send budget is spent.
  */
 export const ROUND_SIZE_MIN = 64;
+/**
+ * Sends that a request's budget gains for each of its transfers or chains at the start, and again
+ * for each result. It bounds the cost of retries.
+ */
 export const ROUND_SENDS_PER_RESULT = 4;
-/** A unit's leader gives turns on so many accounts at once. */
+/**
+ * Maximum number of accounts on which a unit's leader grants priority to a waiting request at one
+ * time.
+ */
 export const TURNS_MAX = 256;
-/** An event that waits for undecided money pauses no longer than this, until TURNS_STALLED_MS. */
+/**
+ * Maximum retry pause of an event that waits for an undecided cross-unit transfer and may be
+ * granted account priority. It applies until the request has waited PRIORITY_STALLED_MS.
+ */
 export const TURN_PAUSE_MS_MAX = 10;
-/** A turn lasts for as long as its request has waited so far, within these bounds. */
+/**
+ * Minimum duration of a request's priority on a contended account. Within the bounds, priority
+ * lasts as long as the request has already waited.
+ */
 export const TURN_MS_MIN = 250;
+/** Maximum duration of a request's priority on a contended account. */
 export const TURN_MS_MAX = 5_000;
 /**
- * No turn is given on an account with a crossing that has been open for so long: a unit is away,
- * and those who wait for it must not hold up others.
+ * No request gets priority on an account with a cross-unit transfer that has been open for this
+ * long. A unit is probably down, and requests that wait for it must not block others.
  */
 export const TURNS_STALLED_MS = 2_000;
 
 /**
- * Messages to a peer go by way of another server once it was out of touch for this long beyond
- * PEER_FRESH_MS.
+ * Time that a peer must be unreachable, beyond PEER_FRESH_MS, before requests and replies to it are
+ * relayed through a third server.
  */
 export const RELAY_AFTER_MS = 500;
 /**
- * When no leader of a unit was known for this long, which is longer than most elections take, a
- * peer is asked: it may hear a leader that this server doesn't.
+ * Time without a known leader of a unit after which a peer is asked, because it may hear a leader
+ * that this server doesn't. It is longer than most elections take.
  */
 export const LEADERLESS_ASK_MS = 500;
 
-/** A cluster has at most this many servers. */
+/** Maximum number of servers in a cluster. */
 export const SERVERS_MAX = 32;
-/** A cluster has at most this many zones, and a city's name at most this many UTF-16 units. */
+/** Maximum number of zones in a cluster. */
 export const ZONES_MAX = 32;
+/** Maximum length of a city's name, in UTF-16 code units. */
 export const CITY_CHARS_MAX = 64;
 export const LEADER_WEIGHT_MAX = 100;
-/** More voters would make each change of the registry wait for more servers. */
+/**
+ * Maximum number of voters in the cluster registry's Raft group. More would make each change wait
+ * for more servers.
+ */
 export const REGISTRY_VOTERS_MAX = 5;
-/** The registry recognises a repeat of this many of the newest requests about the layout. */
+/**
+ * Number of recent layout-change requests that the cluster registry remembers, so that a retry is
+ * idempotent.
+ */
 export const LAYOUT_REQUESTS_KEPT = 1_024;
 /**
- * A leader that gives up its copy tries for this long to hand the lead over. After that it leaves
- * anyway, and the requests under way are asked again.
+ * Time for which a leader that is losing its replica of a unit tries to transfer leadership. It
+ * then leaves anyway, and the requests in flight are retried.
  */
 export const HAND_OVER_MS_MAX = 2_000;
-/** A server asks at this interval whether a unit still needs a copy that the registry took away. */
+/**
+ * Interval at which a server asks a unit's leader for its members, to learn when it may delete a
+ * replica that the cluster registry has moved elsewhere.
+ */
 export const DEPARTURE_ASK_MS = 250;
-/** After this many refusals that each name another leader, the registry's list is followed again. */
+/**
+ * Maximum number of consecutive leader hints (redirects) that a request follows, before it falls
+ * back to the cluster registry's list of the unit's servers.
+ */
 export const HINTS_IN_A_ROW_MAX = 2;
 /**
- * A learner may lag by this many entries when it becomes a voter, and a voter when it takes over
+ * Maximum lag, in entries, of a learner that becomes a voter, or of a voter that takes over
  * leadership.
  */
 export const CAUGHT_UP_ENTRIES = 64;
-/** A leader compares its group with the members that the registry names at this interval. */
+/**
+ * Interval at which a leader compares its Raft membership with the members that the cluster
+ * registry wants.
+ */
 export const MEMBERS_STEP_MS = 100;
 /**
- * If a leader leaves undone for this long what the registry asks of its group, although nothing
- * hinders it, it doesn't know of it. The next server then takes over, and another one after as long
- * again.
+ * Time for which a leader may leave a feasible membership change undone, before a follower assumes
+ * that the leader's copy of the cluster registry is stale, and takes over. Each further follower
+ * waits one such period longer.
  */
 export const LEADER_UNAWARE_MS = 5_000;
-/** A server that was heard from within this time counts as answering. */
+/** A server counts as responsive if it was heard from within this time. */
 export const HEARD_MS = 1_000;
 
-/** With an arbiter, the first city goes on alone once the far server has kept it waiting so long. */
+/**
+ * With an arbiter (tie-breaker bucket): how long the primary city waits for the remote server
+ * before it commits without it.
+ */
 export const ARBITER_ALONE_MS = 2_000;
-/** The far server must then be well for this long before commits wait for it again. */
+/**
+ * With an arbiter (tie-breaker bucket): how long the remote server must be healthy after an outage
+ * before commits wait for it again.
+ */
 export const ARBITER_STEADY_MS = 30_000;
 /**
- * The registry's leader reads the arbiter at the first interval, and so does every server while
- * something is amiss. Otherwise the second one shows whether a server can still reach the bucket.
+ * Interval at which the cluster registry's leader reads the arbiter (tie-breaker bucket), and so
+ * does every server while something is amiss.
  */
 export const ARBITER_READ_MS = 1_000;
+/**
+ * Interval at which followers read the arbiter (tie-breaker bucket) while all is well, to check
+ * that they can still reach it.
+ */
 export const ARBITER_IDLE_READ_MS = 10_000;
 export const ARBITER_URL_CHARS_MAX = 512;
 
 /**
- * A unit's preferred server must have been in touch for this long before leadership moves to it.
+ * Time for which a unit's preferred server must have been healthy and caught up before leadership
+ * moves to it.
  */
 export const LEADER_BALANCE_STEADY_MS = 3_000;
-/** A server looks for better leaders of its units at this interval. */
+/** Interval at which a server checks whether the units that it leads should have another leader. */
 export const LEADER_BALANCE_SCAN_MS = 50;
 /**
- * If a preferred server was out of touch, or too far behind, for longer than this,
- * LEADER_BALANCE_STEADY_MS begins again.
+ * Longest time that a preferred leader may be unreachable or lagging without restarting its
+ * LEADER_BALANCE_STEADY_MS wait.
  */
 export const LEADER_BALANCE_SILENCE_MS = 200;
-/**
- * A server moves one unit's leadership in this time, or in DRAIN_PAUSE_MS out of a drained zone.
- */
+/** Pause between two planned leadership transfers of one server. */
 export const LEADER_BALANCE_PAUSE_MS = 500;
+/**
+ * Pause between two leadership transfers of a server that is drained, stopping or giving up a
+ * replica.
+ */
 export const DRAIN_PAUSE_MS = 20;
-/** The pause doubles with each leadership transfer that was given up, up to this maximum. */
+/**
+ * Maximum pause between planned leadership transfers. The pause doubles with each failed transfer.
+ */
 export const LEADER_BALANCE_PAUSE_MS_MAX = 8_000;
-/** A leadership transfer that has not happened by then is given up. */
+/** Timeout of a planned leadership transfer. */
 export const LEADER_BALANCE_GIVE_UP_MS = 500;
 
 /**
- * After a leader's death the servers of its city campaign this far apart, and the remote ones start
- * only after CAMPAIGN_REMOTE_MS.
+ * Delay between the staggered campaigns of a unit's voters after their leader's process has died.
+ * It avoids split votes.
  */
 export const CAMPAIGN_STEP_MS = 50;
+/** Extra delay before servers in a remote city campaign after their leader's process has died. */
 export const CAMPAIGN_REMOTE_MS = 100;
 
 /**
- * If all other zones are silent for this long, which is six of their envelopes, this server is
- * surely cut off.
+ * Silence of all other zones after which a server considers itself cut off. It equals 6 heartbeats
+ * at the default interval.
  */
 export const ISOLATED_MS = 300;
 
-/** A server sends at most so many copies of books at a time, and receives as many, each in a thread. */
+/**
+ * Maximum number of snapshots that a server sends at a time, and also of those that it receives.
+ * Each uses a thread.
+ */
 export const SNAPSHOTS_AT_ONCE_MAX = 4;
 /** The default of `limits.snapshotBytesPerSecond`. */
 export const SNAPSHOT_BYTES_PER_SECOND = 128 << 20;
-/** A copy that waits for its limit goes on with the next heartbeat, so it may be this far ahead. */
+/**
+ * Burst allowance of the snapshot rate limit: how far a transfer may run ahead of it. A throttled
+ * transfer resumes only with the next heartbeat.
+ */
 export const SNAPSHOT_BURST_MS = 100;
-/** The pause after a repair that has come to nothing doubles up to this, and is drawn up to twice as long. */
+/**
+ * Upper bound of the exponential backoff between failed repairs of corrupt books. Jitter makes a
+ * pause up to twice as long.
+ */
 export const REPAIR_AGAIN_MS_MAX = 1_800_000;
-/** Once that pause is this long, a repair that gets no further deletes what it has. */
+/**
+ * Backoff from which a repair of corrupt books that makes no progress deletes its partial snapshot.
+ */
 export const REPAIR_STUCK_MS = 40_000;
-/** The copies that a server sends have about this many chunks of 256 KiB under way, which makes 2 MiB. */
+/**
+ * Send window shared by a server's outgoing snapshots: about 8 chunks of 256 KiB in flight, or 2
+ * MiB.
+ */
 export const SNAPSHOT_WINDOW_CHUNKS = 8;
-/** If nothing came of a copy for this long, the leader is asked again. */
+/** Interval at which the receiver of a snapshot repeats its last request while nothing arrives. */
 export const SNAPSHOT_RETRY_MS = 1_000;
 /**
- * A copy that was silent for this long is given up. Reading through a large table takes some
- * seconds.
+ * Silence after which a snapshot transfer is aborted. It is long because scanning a large table
+ * takes several seconds.
  */
 export const SNAPSHOT_SILENCE_MS_MAX = 20_000;
 /**
- * A leader that refuses a copy is asked again after this time. Mostly another server has a copy
- * under way, perhaps for hours. A source that is out of touch is waited for no longer than this.
+ * Pause before a leader that has refused a snapshot is asked again, usually because it is sending
+ * one to another server, perhaps for hours. Also the timeout for a source that is unreachable.
  */
 export const SNAPSHOT_REFUSED_MS = 5_000;
 /**
- * Rows that never change are copied in parts of this many, and each part stays whatever happens. At
- * most this many rows come with the last cut, which holds the WAL of the source's books and its log
- * as long as it takes.
+ * Number of immutable rows in one part of a snapshot. Each part is stored durably, so that a
+ * transfer can resume. It also limits the immutable rows in the final part, which pins the source's
+ * SQLite WAL and Raft log while it is sent.
  */
 export const SNAPSHOT_PART_ROWS = 1_048_576;
 /**
- * A receiver whose parts don't gain on the sender asks for all that is left in one cut. That is given
- * up after this time, because log and WAL grow meanwhile.
+ * Timeout for sending the whole rest of a snapshot in one final part, which a receiver requests if
+ * new rows are booked as fast as its parts arrive. The source's Raft log and SQLite WAL grow
+ * meanwhile.
  */
 export const SNAPSHOT_WHOLE_MS_MAX = 900_000;
 /**
- * The leader keeps its log for this long after a copy, so that the copying server can install the
- * books and get the entries that follow.
+ * Time for which a leader keeps its log entries after sending a snapshot, so that the receiver can
+ * install it and fetch the entries that follow.
  */
 export const SNAPSHOT_PIN_MS = 30_000;
 
 /**
- * The default of `consensus.stallMs`: a server whose disk or event loop stands still for this long
- * gives its groups away. The time is longer than the stalls of a machine that is merely overloaded,
- * since the next leader would stall there too.
+ * The default of `consensus.stallMs`: a server whose disk or event loop stalls for this long gives
+ * up leadership. It exceeds the stalls of a merely overloaded machine, because the next leader
+ * would stall there too.
  */
 export const STALL_MS = 300;
 /**
- * Servers report their longest stall within this time. Under load each has its longest stall at
- * another moment.
+ * Window over which a server reports its longest disk or event-loop stall to its peers. It is long
+ * enough to compare servers, which under load stall at different moments.
  */
 export const STALL_LOOK_BACK_MS = 30_000;
 /**
- * A sick server gives its groups only to a peer whose longest stall was at most this share of its
- * own. If one machine or disk is slow for all, wandering leadership makes it slower.
+ * A stalling server transfers leadership only to a peer whose longest stall is at most this
+ * fraction of its own. If all servers share a slow machine or disk, moving leadership only makes
+ * things slower.
  */
 export const BETTER_STALL_SHARE = 1 / 3;
 /**
- * A leader whose clock is this far off the median of all servers' clocks gives its groups to peers
- * that are well, if there are any.
+ * Maximum offset of a server's clock from the median of all servers' clocks. Beyond it, the server
+ * transfers leadership to healthy peers, if there are any.
  */
 export const CLOCK_OFF_MS_MAX = 500;
-/** A sick server may lead again when nothing was wrong for this long. */
+/** Time without a health problem after which an unhealthy server may lead again. */
 export const UNHEALTHY_STEADY_MS = 3_000;
 /**
- * A group without a leader for this long accepts even a sick one. That server may be the only one
- * with all entries, for example if the other survivor is remote. The time is longer than a remote
- * server's own turn takes (CAMPAIGN_REMOTE_MS).
+ * Time without a leader after which even an unhealthy server campaigns. It may be the only one with
+ * all entries, for example if the other survivor is remote. The time exceeds CAMPAIGN_REMOTE_MS, so
+ * that a remote server tries first.
  */
 export const UNHEALTHY_LEADERLESS_MS_MAX = 400;
-/** A sick server resigns if its leadership transfer has not happened by then. */
+/** Timeout of an unhealthy server's leadership transfer, after which it simply resigns. */
 export const STEP_DOWN_GIVE_UP_MS = 100;
-/** A peer that was silent for longer neither counts as fit, nor as a witness of the time. */
+/**
+ * Silence after which a peer counts as out of touch: it gets no leadership, and its clock is left
+ * out of the median.
+ */
 export const PEER_FRESH_MS = 300;
-/** An answer that took longer says nothing of a peer's clock. */
+/** Maximum round trip of a heartbeat that is used to estimate a peer's clock offset. */
 export const CLOCK_RTT_MS_MAX = 200;
 
-/** The free space of the disk is checked at this interval. */
+/** Interval at which the disk's free space is checked. */
 export const DISK_ROOM_MS = 1_000;
 /**
- * While its leader's disk is full, a request is repeated for this long, since another server may
- * take over; then it is refused.
+ * Time for which a request is retried while its leader's disk is full, because another server may
+ * take over. The request then fails.
  */
 export const DISK_FULL_MS_MAX = 1_000;
 
 /**
- * At this interval the log looks whether to copy entries out of its oldest segment, and then copies
- * up to LOG_CLEAN_BYTES. A log that outgrows that does so in every step.
+ * Interval at which the log checks whether to copy live entries out of its oldest segment (segment
+ * cleaning). If cleaning falls behind, it runs in every maintenance step.
  */
 export const LOG_CLEAN_MS = 25;
+/** Maximum bytes of live entries that one step of segment cleaning copies. */
 export const LOG_CLEAN_BYTES = 256 << 10;
 
 /**
- * A server removes erased notes from its files in rounds, which are at least ERASURE_ROUND_MS apart.
- * A round waits ERASURE_WAIT_MS for the other units and replicas to apply the same request, and its
- * progress is checked every ERASURE_STEP_MS.
+ * Minimum interval between the rounds in which a server removes erased transfer notes from its
+ * files.
  */
 export const ERASURE_ROUND_MS = 20_000;
+/**
+ * Delay before a round of removing erased transfer notes, so that the other units and replicas can
+ * apply the same erasure first.
+ */
 export const ERASURE_WAIT_MS = 3_000;
+/** Interval at which the progress of removing erased transfer notes is checked. */
 export const ERASURE_STEP_MS = 500;
-/** A purge rewrites all entries that the log keeps, so the units together keep only this much then. */
+/**
+ * Total bytes of entries that the units keep in the log while it is purged of erased notes. It is
+ * small because a purge rewrites every entry that is kept.
+ */
 export const LOG_PURGE_KEEP_BYTES = 16 << 20;
 
-/** A unit looks for log entries that may go at this interval. */
+/** Interval at which a unit checks whether to compact its log. */
 export const COMPACT_MS = 2_000;
 /**
- * A unit's log may grow to this many times what it should keep, and at least to this many bytes,
- * while a peer in touch lags or copies the books. With less the copy would always be too old to be
- * installed.
+ * Factor by which a unit's log may exceed its usual size while a reachable peer lags or receives a
+ * snapshot. With less, a snapshot would be outdated before it is installed.
  */
 export const LOG_KEEP_TIMES_MAX = 4;
+/**
+ * Size to which a unit's log may always grow while a reachable peer lags or receives a snapshot.
+ */
 export const LOG_NEEDED_BYTES_MIN = 64 << 20;
 
-/** A server that lacks entries because of rot says so at this interval. */
+/**
+ * Interval at which a server logs a warning while it is missing entries because its log was
+ * corrupt.
+ */
 export const RECOVERIES_LOG_MS = 10_000;
 
-/** A caller's name, with its prefix, has at most this many UTF-16 units. */
+/** Maximum length of a caller's name, with its prefix, in UTF-16 code units. */
 export const NAME_CHARS_MAX = 261;
 /**
- * These limits decide what an entry of the registry does. They must never change without a new kind
- * of entry, or two releases would come to different rights.
+ * Maximum number of access grants in a cluster. It decides the outcome of registry entries, so
+ * changing it needs a new kind of entry, or two releases would compute different rights.
  */
 export const GRANTS_MAX = 8_192;
+/**
+ * Maximum number of access grants of one caller name. Changing it needs a new kind of registry
+ * entry, or two releases would compute different rights.
+ */
 export const GRANTS_PER_NAME_MAX = 256;
+/**
+ * Maximum number of code ranges in one access grant. Changing it needs a new kind of registry
+ * entry, or two releases would compute different rights.
+ */
 export const CODE_RANGES_MAX = 32;
-/** One name may have this many requests that wait for a second person, each for a day. */
+/** Maximum number of one caller's requests that wait for a second person's approval (four eyes). */
 export const APPROVALS_MAX = 32;
+/** Time after which a request that waits for a second person's approval expires: 1 day. */
 export const APPROVAL_WAIT_MS = 86_400_000;
-/** The registry recognises a repeat of this many of the newest requests about rights. */
+/**
+ * Number of recent requests to change access rights that the cluster registry remembers, so that a
+ * retry is idempotent.
+ */
 export const ACCESS_OUTCOMES_KEPT = 1_024;
 
-/** By default a horizon lies at least so many days back, so that last month's statements work. */
+/**
+ * Default minimum age, in days, of the archive horizon, so that last month's statements can still
+ * be read.
+ */
 export const HORIZON_DAYS_MIN = 35;
 
-/** The registry knows so many feeds, and so many of one caller. Names have at most so many characters. */
+/** Maximum number of change feeds that the cluster registry tracks. */
 export const FEEDS_MAX = 1_024;
 export const FEEDS_PER_CALLER_MAX = 32;
 export const FEED_NAME_CHARS_MAX = 256;
 
-/** A replica compares itself with the others this often, as long as it applies entries. */
+/**
+ * Interval at which a replica compares the fingerprint of its results with the other replicas, as
+ * long as it applies entries.
+ */
 export const COMPARE_MS = 1_000;
-/** Those that have not answered are asked again after this time. */
+/** Interval at which a fingerprint comparison is resent to replicas that have not responded. */
 export const COMPARE_AGAIN_MS = 100;
-/** A replica can answer for so many of its newest entries, which take 8 bytes each. */
+/**
+ * Number of recent entries for which a replica keeps the fingerprint of its results, at 8 bytes
+ * each, to answer other replicas' comparisons.
+ */
 export const COMPARE_ENTRIES = 4_096;

@@ -1,4 +1,4 @@
-/** Writes one structured line for people; nothing ever reads it back. */
+/** Writes one structured diagnostic message for operators. No program reads it back. */
 export type LogLine = (
   level: 'debug' | 'info' | 'warn' | 'error',
   text: string,

@@ -1,13 +1,16 @@
-/** Copying a larger collection would hold the server up for longer than its garbage does. */
+/**
+ * Size above which a collection is not copied, because copying would pause the server for longer
+ * than its garbage does.
+ */
 const SIZE_MAX = 8_192;
 
 /**
- * Gives a copy that is to take the place of a collection whose members come and go. Call it several
- * times a second, and never while the collection is being walked.
+ * Returns a copy to replace a long-lived Set or Map with high churn, which shortens GC pauses. Call
+ * it several times a second, and never while iterating over the collection.
  *
- * V8 leaves a table behind for every few changes. Once one table has grown old all later ones are
- * born old, and each keeps its former members alive until the next full collection. Every request
- * would then be copied by two minor collections, which makes these five times as long.
+ * V8 allocates a new backing table every few changes. Once one table is in the old generation, all
+ * later ones are too, and each keeps its removed members alive until the next major GC. Every
+ * request would then be copied by two minor GCs, which makes them 5 times as long.
  */
 export function renewed<Value>(collection: Set<Value>): Set<Value>;
 export function renewed<Key, Value>(collection: Map<Key, Value>): Map<Key, Value>;

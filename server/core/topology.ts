@@ -1,142 +1,161 @@
 /**
- * server/core/ is all that a server decides. It has no clock, randomness, I/O or promises of its
- * own. A host passes in a `Clock`, a `Disk`, the `Books`, random numbers and a way to send, and
- * calls the core; slow work ends in a callback. server/node/ is the host in production and sim/ in
- * simulations, so the simulator runs the production code and a seed repeats a run exactly.
- *
- * The accounts of a cluster are sharded into units, numbered from 1. Each unit is a Raft group
- * (consensus/) that replicates a ledger machine (ledger/) and keeps its state in a database, its
- * books. Unit 0, the registry, replicates the `Topology` below: zones, servers, ledgers, and which
- * servers hold which unit. The functions here give each server the same answer from the same
- * topology, so servers agree on who should hold and lead a unit without asking each other. A
- * server's topology may lag behind the registry's, and all users of it must allow for that.
- *
- * A write comes in through codec/ and gateway/, is taken to the unit's leader by peers/, is
- * proposed by unit/, replicated by replication/, made durable by log/, applied, and later written
- * to books/. reads/ and feed/ answer from the applied state. registry/, placement/, leadership/ and
- * catch-up/ keep replicas and leaders where they belong, and access/ says who may do what. server/
- * ties all of it together. The folders import each other in one direction only.
- *
- * The files beside this one are what the folders share; limits.ts has the bounds and timeouts. An
- * `EvenkeelError` has a code that a caller may act on. An exception out of a tick or a turn means
- * that the state can't be trusted, and the host ends the process. Begin with server/server.ts.
+ * The cluster's topology, and pure functions of it. Every server computes the same result from the
+ * same topology, so servers agree on who should hold and lead a unit without asking each other. A
+ * server's topology may lag behind the cluster registry's, and all callers must allow for that.
  */
 import type { ServerId } from '../../consensus/types.ts';
 import { SLOT_COUNT } from '../../ledger/layout.ts';
 
-/** What the registry (unit 0) holds. All lists ascend by their first field. */
+/**
+ * The cluster's zones, servers, ledgers and unit placements, as the registry (unit 0) replicates
+ * them. Each list is sorted by its items' first field.
+ */
 export interface Topology {
   readonly zones: readonly Zone[];
   readonly servers: readonly ServerPlace[];
   readonly ledgers: readonly LedgerDefinition[];
-  /** Units are numbered from 1. */
+  /** Number of units (shards). They are numbered from 1. */
   readonly units: number;
-  /** So many of the units, the last ones, have a single slot each. Without it none. */
+  /**
+   * Number of spare units: the last units, which own a single hash slot each and are kept for
+   * growth. The default is 0.
+   */
   readonly spareUnits?: number;
-  /** Ids of removed servers are never used again. */
+  /** Ids of removed servers, which are never reused. */
   readonly removed?: readonly ServerId[];
-  /** Each placed unit has this many copies that vote: 3 or 5. Without it REPLICAS_BY_DEFAULT. */
+  /**
+   * Number of voting replicas of each unit that has a placement: 3 or 5. The default is
+   * REPLICAS_BY_DEFAULT.
+   */
   readonly copies?: number;
-  /** This is absent until the first entry about the layout. */
+  /** Unit placements and commit rule. Absent until the layout is first changed. */
   readonly layout?: Layout;
 }
 
-/** These decide which unit holds an account, and never change. */
+/** The fields of the topology that map accounts to units. They never change. */
 export type UnitCounts = Pick<Topology, 'units' | 'spareUnits'>;
 
 export const REPLICAS_BY_DEFAULT = 3;
 
-/** A commit outlives the loss of any one of these. */
+/** The failure domain whose loss a committed entry survives. */
 export type Survives = 'zone' | 'city';
 
-/** Where units live, and what their commits rest on. */
+/** Which servers hold each unit, and which failure a commit must survive. */
 export interface Layout {
   readonly survives: Survives;
-  /** These servers, at most two, hold every unit, where need be without a vote. */
+  /** The full replicas: at most 2 servers that hold every unit, as non-voters where necessary. */
   readonly keepers: readonly ServerId[];
-  /** A unit without a placement is on all servers. */
+  /** The servers of each placed unit. A unit without a placement is on all servers. */
   readonly placements: readonly Placement[];
-  /** `survives` is `city` while it is set. */
+  /** The tie-breaker between two cities, if any. While it is set, `survives` is `city`. */
   readonly arbiter?: ArbiterSetting;
 }
 
-/** A bucket that decides which of two cities may go on alone (arbiter/). */
+/**
+ * Configuration of the arbiter: an S3 bucket that decides which of two cities may continue alone
+ * (arbiter/).
+ */
 export interface ArbiterSetting {
-  /** s3://BUCKET/PREFIX. Each server has the endpoint and the credentials in its environment. */
+  /**
+   * The bucket, as s3://BUCKET/PREFIX. Each server takes the endpoint and credentials from its
+   * environment.
+   */
   readonly url: string;
-  /** This city may go on alone. At most one server stands elsewhere. */
+  /** The primary city, which may keep committing alone. At most one server is in another city. */
   readonly city: string;
   readonly generation: number;
-  /** The layout gets this rule, and this arbiter or none, once no old waiver can be used any more. */
+  /**
+   * A pending change: the layout's next commit rule and arbiter (none without `url`). It takes
+   * effect once no waiver (permission to commit in one city) of this arbiter can be used any more.
+   */
   readonly next?: { readonly survives: Survives; readonly url?: string };
 }
 
 const RECORDS_PER_GENERATION = 2 ** 28;
 
-/** A membership names a record of the arbiter by this number. */
+/**
+ * Returns the number of a waiver (permission to commit in one city), by which a Raft membership
+ * refers to the arbiter's record that grants it.
+ */
 export function waiverOf(generation: number, record: number): number {
   return generation * RECORDS_PER_GENERATION + record;
 }
 
+/**
+ * Returns the generation of the arbiter setting under which a waiver (permission to commit in one
+ * city) was granted.
+ */
 export function generationOf(waiver: number): number {
   return Math.floor(waiver / RECORDS_PER_GENERATION);
 }
 
+/** The servers that hold one unit's replicas. */
 export interface Placement {
   readonly unit: number;
-  /** The first server leads while all is well. A removed one stays until another takes its place. */
+  /**
+   * The unit's servers, with the preferred leader first. A removed server stays listed until it is
+   * replaced.
+   */
   readonly servers: readonly ServerId[];
-  /** No copy may lie outside these zones. */
+  /** The zones to which the unit's replicas are restricted, if any. */
   readonly zones?: readonly string[];
-  /** While a copy moves, these are the servers from before the move. */
+  /** While a replica is being moved: the unit's servers before the move. */
   readonly before?: readonly ServerId[];
-  /** The unit is to get these servers, copy by copy. */
+  /** The target servers of a move, which proceeds one replica at a time. */
   readonly goal?: readonly ServerId[];
 }
 
-/** Zone names are used in folder names and in link rules, where a number means a server. */
+/**
+ * Valid zone names. They are used in folder names, and in network link rules, where a number would
+ * mean a server.
+ */
 export const ZONE_NAME = /^[a-z][a-z0-9-]{0,31}$/;
 
 export interface Zone {
   readonly name: string;
-  /** Zones of the same city are near each other. */
+  /** The zone's city (region). Zones of one city have low latency between them. */
   readonly city: string;
-  /** The zone leads this share of the units when all is well; 0 if it should lead none. */
+  /** Relative weight that sets how many units the zone leads while all is well. 0 means none. */
   readonly leaderWeight: number;
-  /** A drained zone leads no unit for now, whatever its weight. */
+  /** Whether the zone is drained: it then leads no unit, whatever its weight. */
   readonly drained?: boolean;
 }
 
+/** A server as the topology lists it. */
 export interface ServerPlace {
   readonly id: ServerId;
   readonly zone: string;
   /**
-   * host:port for users and for other servers. Only servers that were added later have addresses
-   * here: those of the first ones are configured.
+   * The host:port for clients. Only servers that were added later have addresses here; the founding
+   * servers' addresses are in the configuration.
    */
   readonly address?: string;
   readonly peerAddress?: string;
-  /** The certificate of a server that was added later bears this name, if not its peer host. */
+  /**
+   * The name in the TLS certificate of a server that was added later, if it differs from the host
+   * of its peer address.
+   */
   readonly certName?: string;
 }
 
 /**
- * A ledger keeps one currency (or another quantity, such as pledged goods); `scale` is the number
- * of decimals of its minor unit.
+ * A ledger and its currency (or other quantity, such as pledged goods). `scale` is the number of
+ * decimals of its minor unit.
  */
 export interface LedgerDefinition {
   readonly ledger: number;
   readonly currency: string;
   readonly scale: number;
-  /** An ISO 4217 code. It may be added later, and then never changes. */
+  /** The ISO 4217 code. It may be added later, and then never changes. */
   readonly currencyCode?: string | undefined;
 }
 
 export const REGISTRY_UNIT = 0;
 
 /**
- * The unit that owns each slot: contiguous ranges in unit order. A spare unit has one slot, so it
- * stays nearly empty until parties are chosen for it. The other units share the rest evenly.
+ * Returns the unit that owns each hash slot, in contiguous ranges in unit order. A spare unit has a
+ * single slot, so it stays nearly empty until customers are deliberately put there. The other units
+ * share the remaining slots evenly.
  */
 export function slotOwners(units: number, spareUnits = 0): Uint16Array {
   const [evenUnits, evenSlots] = [units - spareUnits, SLOT_COUNT - spareUnits];
@@ -151,12 +170,15 @@ export function slotOwners(units: number, spareUnits = 0): Uint16Array {
   return owners;
 }
 
-/** Counts the spare units by how many slots each unit has. Any other unit has at least four. */
+/**
+ * Returns the number of spare units, given each unit's number of hash slots. A spare unit has 1
+ * slot, and any other unit at least 4.
+ */
 export function spareUnitsAmong(slotCounts: readonly number[]): number {
   return slotCounts.filter((count) => count === 1).length;
 }
 
-/** The part of a topology that says who holds and leads a unit. */
+/** The part of a topology that determines which servers hold and lead a unit. */
 export type Places = Pick<Topology, 'zones' | 'servers' | 'units' | 'layout'>;
 
 export function placementOf(
@@ -164,27 +186,34 @@ export function placementOf(
   unit: number,
 ): Placement | undefined {
   const placements = layout?.placements ?? [];
-  // Mostly all units have one.
+  // Fast path: usually every unit has a placement.
   if (placements[unit - 1]?.unit === unit) return placements[unit - 1];
   return placements.find((placement) => placement.unit === unit);
 }
 
-/** The registry wants these servers to have a copy of the unit, those that are to vote first. */
+/**
+ * Returns the servers that should have a replica of the unit: those of its placement first, then
+ * the full replicas. A unit without a placement is on all servers.
+ */
 export function holdersOf(topology: Places, unit: number): readonly ServerId[] {
   const placement = placementOf(topology, unit);
   if (placement === undefined) return topology.servers.map(({ id }) => id);
   return [...new Set([...placement.servers, ...topology.layout!.keepers])];
 }
 
-/** A fourth voter would survive no more than three, so it waits for the fifth. */
+/**
+ * Returns which of a placement's servers should vote: all, except the 4th of 4, because 4 voters
+ * tolerate no more failures than 3.
+ */
 export function votersOfList(servers: readonly ServerId[]): readonly ServerId[] {
   return servers.length === 4 ? servers.slice(0, 3) : servers;
 }
 
 /**
- * The server that should lead a unit while all is well: the first of its placement, or while that is
- * drained or removed another one, a near one if there is. For other units zones take turns by weight,
- * and within a zone its servers take turns. The result is 0 if no zone may lead.
+ * Returns the server that should lead a unit while all is well, or 0 if no zone may lead.
+ * - With a placement: its first server. If that is drained or removed, another one, preferably not
+ *   remote.
+ * - Without: zones are assigned round robin by weight, and so are the servers within a zone.
  */
 export function preferredLeader(topology: Places, unit: number): ServerId {
   const placement = placementOf(topology, unit);
@@ -201,8 +230,9 @@ export function preferredLeader(topology: Places, unit: number): ServerId {
 function leaderByTurns(topology: Places, unit: number): ServerId {
   const turns = turnsOf(topology);
   if (turns.length === 0) return 0;
-  // With more turns than units the first zone would lead all. Without a layout the previous
-  // release leaves it so, and beside it leadership would wander if this one chose otherwise.
+  // With more weighted slots than units, the first zone would lead all units, so the slots are
+  // sampled evenly. Not without a layout, though: the previous release doesn't sample then, and
+  // leadership would bounce between servers of the two releases.
   const isStretched = topology.layout !== undefined && turns.length > topology.units;
   const turn = isStretched
     ? Math.floor(((Math.max(unit, 1) - 0.5) * turns.length) / topology.units)
@@ -211,7 +241,7 @@ function leaderByTurns(topology: Places, unit: number): ServerId {
   return servers[(isStretched ? unit : Math.floor(unit / turns.length)) % servers.length]!.id;
 }
 
-/** The result is undefined for a server that is no member. */
+/** Returns the server's zone, or undefined if the server is not a member. */
 export function zoneOfServer(
   { zones, servers }: Pick<Topology, 'zones' | 'servers'>,
   server: ServerId,
@@ -220,7 +250,10 @@ export function zoneOfServer(
   return zones.find((zone) => zone.name === name);
 }
 
-/** If all zones with a weight are drained, the other zones lead. */
+/**
+ * Returns the round robin of zones that lead, with each zone repeated `leaderWeight` times. If all
+ * zones with a weight are drained, it returns the other zones.
+ */
 function turnsOf({ zones, servers }: Pick<Topology, 'zones' | 'servers'>): Zone[] {
   const there = zones.filter((zone) => servers.some((server) => server.zone === zone.name));
   const open = there.filter((zone) => zone.drained !== true);
@@ -229,8 +262,8 @@ function turnsOf({ zones, servers }: Pick<Topology, 'zones' | 'servers'>): Zone[
 }
 
 /**
- * A server is remote if its zone has no leader weight and all zones that have one are in other
- * cities. It campaigns last.
+ * Whether the server is remote: some zones have a leader weight, and all of them are in other
+ * cities. A remote server campaigns last.
  */
 export function isRemote(topology: Places, server: ServerId): boolean {
   const zone = zoneOfServer(topology, server);
@@ -239,16 +272,16 @@ export function isRemote(topology: Places, server: ServerId): boolean {
   return leading.length > 0 && leading.every((other) => other.city !== zone.city);
 }
 
-/** A server stands in this zone of this city. */
+/** A server's zone and city. */
 export interface Site {
   readonly zone: string;
   readonly city: string;
 }
 
-/** Gives the site of a server, also of a removed one; undefined for a stranger. */
+/** Returns a server's zone and city, also for a removed server, or undefined for an unknown one. */
 export type SiteOf = (server: ServerId) => Site | undefined;
 
-/** Gives the sites of the members alone. */
+/** Returns a look-up of servers' zones and cities that knows only current members. */
 export function sitesOf(topology: Pick<Topology, 'zones' | 'servers'>): SiteOf {
   return (server) => {
     const zone = zoneOfServer(topology, server);

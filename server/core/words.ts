@@ -1,21 +1,26 @@
-/** The result shares the memory of a single part; several parts are copied. */
+/**
+ * Concatenates word arrays into bytes. A single array is not copied: the result shares its memory.
+ */
 export function joinWords(parts: readonly Uint32Array[]): Uint8Array {
   const words = parts.length === 1 ? parts[0]! : concat(parts);
   return new Uint8Array(words.buffer, words.byteOffset, words.byteLength);
 }
 
-/** The result shares the memory of `bytes` if they are aligned; otherwise they are copied. */
+/**
+ * Returns `bytes` as 32-bit words. The result shares their memory if they are aligned, and is a
+ * copy otherwise.
+ */
 export function asWords(bytes: Uint8Array): Uint32Array {
   if (bytes.byteLength % 4 !== 0)
     throw new RangeError(`${bytes.byteLength} bytes are no whole words`);
   if (bytes.byteOffset % 4 === 0) {
     return new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength / 4);
   }
-  // The `slice` of a Buffer is no copy.
+  // `Buffer.slice` would not copy.
   return new Uint32Array(new Uint8Array(bytes).buffer);
 }
 
-/** A u64 takes two words, the lower one first. */
+/** Reads a u64 that is stored as two words, low word first. */
 export function u64At(words: Uint32Array, offset: number): bigint {
   return (BigInt(words[offset + 1]!) << 32n) | BigInt(words[offset]!);
 }
@@ -35,7 +40,7 @@ export function concat(parts: readonly Uint32Array[]): Uint32Array {
   return words;
 }
 
-/** The u64 must be a safe integer, as sequences are. */
+/** Reads a u64 (low word first) as a number. The value must be below 2^53. */
 export function safeIntegerAt(words: Uint32Array, offset: number): number {
   return words[offset + 1]! * 0x1_0000_0000 + words[offset]!;
 }

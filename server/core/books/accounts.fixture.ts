@@ -13,7 +13,7 @@ import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { putU64, u64At } from '../words.ts';
 import { sameId } from './row.ts';
 
-/** A row changes the two balance columns of one of its accounts by this much. */
+/** The change that a row makes to the two balance columns of one of its accounts. */
 export interface Effect {
   readonly pending: number;
   readonly posted: number;
@@ -70,7 +70,7 @@ export class MadeAccounts {
     return (flags & AccountFlag.closed) !== 0;
   }
 
-  /** The row must have its record, leg and row timestamp already. */
+  /** Books a row, which must already have its transfer, row kind and row timestamp. */
   book(row: Uint32Array, debit: number, credit: number, effect: Effect): void {
     this.#bookSide(row, TransferRowWord.previousDebit, debit, AccountWord.debitsPending, effect);
     this.#bookSide(row, TransferRowWord.previousCredit, credit, AccountWord.creditsPending, effect);

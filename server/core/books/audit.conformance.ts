@@ -30,7 +30,10 @@ export interface AuditedBooks extends BooksUnderTest {
   audit(unit: number): AuditSource;
 }
 
-/** The contract of AuditSource: what was folded comes out as the records of the unit's log. */
+/**
+ * The contract of AuditSource: what was written back is returned as the records of the unit's audit
+ * log.
+ */
 export function describeAudit(name: string, make: () => AuditedBooks): void {
   describe(`${name} are read for the audit log`, () => {
     let hosts: AuditedBooks[];
@@ -43,12 +46,12 @@ export function describeAudit(name: string, make: () => AuditedBooks): void {
     });
     afterEach(() => Promise.all(hosts.map((host) => host.dispose())));
 
-    test('empty ones have no records', () => {
+    test('empty books have no records', () => {
       const { records, contents, cursor } = source.read(BEGINNING, 10);
       expect([records.length, contents, cursor]).toEqual([0, [], BEGINNING]);
     });
 
-    test('every row and every event is there, in order, wherever the reads are cut', async () => {
+    test('returns every row and event in order, wherever the reads are split', async () => {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 21 }));
       const expected = writeBatches.flatMap((batch) => expectedOf(batch));
       for (const batch of writeBatches) await commit(books, batch);
@@ -76,7 +79,7 @@ export function describeAudit(name: string, make: () => AuditedBooks): void {
       expect(last.slice(hashAt, hashAt + 8)).toEqual(new Uint32Array(digest));
     });
 
-    test('what is committed later follows, and nothing comes before it is', async () => {
+    test('returns later commits too, and nothing before it is committed', async () => {
       const maker = new WriteBatchMaker(UNIT, { seed: 23 });
       await commit(books, maker.next({ accounts: 5, transfers: 20, burnt: 1 }));
       const first = readAll(source, 9);
@@ -87,7 +90,7 @@ export function describeAudit(name: string, make: () => AuditedBooks): void {
       expect(readAll(source, 9, first.cursor).records).toEqual(expected);
     });
 
-    test('books that were copied from another server have the same, and go on from any cursor', async () => {
+    test('books from a snapshot have the same records, and continue from any cursor', async () => {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 24 }));
       const other = make();
       hosts.push(other);
@@ -142,7 +145,7 @@ function readAll(
   }
 }
 
-/** States the expectation in the plainest way: everything that the fold brings, sorted. */
+/** Returns the expected records, computed naively: everything in the write batch, sorted. */
 function expectedOf({ transfers, requested, events }: WriteBatch): string[] {
   const asked = new Map<bigint, Uint32Array>();
   for (let at = 0; at < requested.length; at += REQUESTED_ROW_WORDS) {

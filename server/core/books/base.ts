@@ -1,7 +1,8 @@
 /**
- * The base of some books is the newest horizon behind which they may delete. It stands in for the
- * rows that are gone: it has their counts and sums, the parts that ledger/audit/base.ts makes, and
- * the count and sum of all that is kept. Every replica computes the same base for a horizon.
+ * The base of a unit's books: the newest archive horizon behind which rows may be deleted. It
+ * summarizes the deleted rows by their counts and checksums, the audit-log parts that
+ * ledger/audit/base.ts computes, and the count and checksum of the older rows that are kept. Every
+ * replica computes the same base for a horizon.
  */
 import { crc32 } from 'node:zlib';
 import { type BasePart, contentOf, imageOf, type StoredBase } from '../../../ledger/audit/base.ts';
@@ -24,18 +25,23 @@ const COUNTS = [
   'keptSum',
 ] as const;
 
-/** The counts are those that the books had at the horizon's seal. */
+/**
+ * Summary of a unit's books up to an archive horizon, which stands in for the deleted rows. The row
+ * counts and checksums are as of the horizon's epoch seal.
+ */
 export interface BooksBase extends Readonly<Record<(typeof COUNTS)[number], number>> {
   readonly horizon: Horizon;
   /**
-   * A horizon without the rule REMOTE_NOTES keeps all notes from this timestamp on, because some of
-   * their transfers were on the way at the seal.
+   * Timestamp from which all transfer notes are kept, because some of their transfers were still in
+   * flight at the horizon's seal. It applies if the horizon has no REMOTE_NOTES keep rule.
    */
   readonly notesFrom: bigint;
 }
 
 export const BASE_WORDS = HORIZON_WORDS + 2 + 2 * COUNTS.length;
-/** An id whose row is deleted has its four words, and then the timestamp of that row. */
+/**
+ * Size of a kept id, whose transfer row was archived: 4 words of id, then 2 of the row's timestamp.
+ */
 export const KEPT_ID_WORDS = 6;
 const PART_HEAD_WORDS = 5;
 
@@ -53,7 +59,10 @@ export function decodeBase(words: Uint32Array): BooksBase {
   return { ...Object.fromEntries(counts), horizon: new Horizon(words), notesFrom };
 }
 
-/** No later entry of the unit's log has booked anything that lies behind the base. */
+/**
+ * Returns the log index of the seal at the archive horizon. No later entry has booked anything that
+ * is archived.
+ */
 export function sealIndexOf(stored: StoredBase): number {
   return readSafeU64(contentOf(stored, imageOf(stored)), SealWord.index);
 }
@@ -62,7 +71,10 @@ function countAt(i: number): number {
   return HORIZON_WORDS + 2 + 2 * i;
 }
 
-/** Each part has its kind, epoch, number (u64) and length, and then its words. */
+/**
+ * Packs the parts of the archived audit log's summary: for each, its kind, epoch, number (u64) and
+ * length, then its words.
+ */
 export function encodeParts(parts: readonly BasePart[]): Uint32Array {
   return concat(
     parts.flatMap(({ kind, epoch, number, words }) => [
@@ -72,6 +84,7 @@ export function encodeParts(parts: readonly BasePart[]): Uint32Array {
   );
 }
 
+/** Reverses `encodeParts`. */
 export function* partsIn(rows: Uint32Array): Generator<BasePart> {
   for (let at = 0; at < rows.length; at += PART_HEAD_WORDS + rows[at + 4]!) {
     const words = rows.subarray(at + PART_HEAD_WORDS, at + PART_HEAD_WORDS + rows[at + 4]!);
@@ -79,12 +92,15 @@ export function* partsIn(rows: Uint32Array): Generator<BasePart> {
   }
 }
 
-/** Counts and sums up what is kept behind a base, in any order. */
+/** Count and order-independent checksum of the rows that are kept behind the archive horizon. */
 export class KeptTotals {
   keptCount = 0;
   keptSum = 0;
 
-  /** Notes have `rowWords` 1. Their content may be erased, so only their heads count. */
+  /**
+   * Adds rows of `rowWords` words each. Pass 1 for variable-length transfer notes: only their
+   * headers are summed, because their content may be erased.
+   */
   add(rows: Uint32Array, rowWords: number): void {
     for (let at = 0; at < rows.length; at = rowWords === 1 ? noteEnd(rows, at) : at + rowWords) {
       const end = at + (rowWords === 1 ? NOTE_BODY_WORDS : rowWords);

@@ -59,7 +59,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       books = host.open(UNIT);
     };
 
-    test('new books are empty and stand at 0', () => {
+    test('new books are empty, at index 0', () => {
       const image = books.load();
       expect(books.index()).toBe(0);
       expect(image).toMatchObject({
@@ -79,7 +79,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       expect([...image.maxTransferId]).toEqual([0, 0, 0, 0]);
     });
 
-    test('load gives what was folded, before and after a restart', async () => {
+    test('load returns what was committed, before and after a restart', async () => {
       const maker = new WriteBatchMaker(UNIT);
       const slots = Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => (slot * 7) % 65_536);
       const membership = Uint8Array.of(3, 1, 4, 1, 5);
@@ -97,7 +97,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       }
     });
 
-    test('a sync tells how far they are durable, while commits go on', async () => {
+    test('a sync reports the durable index, while commits continue', async () => {
       const synced = (): Promise<number> =>
         new Promise((resolve, reject) =>
           books.sync((error, index) => (error === null ? resolve(index) : reject(error))),
@@ -119,7 +119,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       expect(accountsOf(books.load())).toEqual(maker.accountRows());
     });
 
-    test('accounts are of one index: after a commit what is left of them is refused', async () => {
+    test('loaded accounts are of one index: reading the rest after a commit is refused', async () => {
       const maker = new WriteBatchMaker(UNIT);
       await commit(books, maker.next({ accounts: 5 }));
       const { accounts } = books.load();
@@ -127,7 +127,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       expect(() => [...accounts]).toThrow('before all accounts were loaded');
     });
 
-    test('rows stay as they were committed, though later ones get the same room', async () => {
+    test('committed rows are unchanged when their buffer is reused', async () => {
       const maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
       const firsts: Uint32Array[] = [];
       for (let i = 0; i < 3; i += 1) {
@@ -153,7 +153,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       [4, 6],
       [6, 7],
       [0, 6],
-    ])('a fold from %i to %i is refused by books that stand at 5', async (after, through) => {
+    ])('a write batch from %i to %i is refused by books at index 5', async (after, through) => {
       await commit(books, emptyWriteBatch(UNIT, 0, 5));
       const batch = { ...emptyWriteBatch(UNIT, after, through), digest: 'ffffffffffffffff' };
       await expect(commit(books, batch)).rejects.toThrow('stand at 5');
@@ -175,13 +175,13 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       ['a bad digest', { digest: 'ABC' }],
       ['a short slot table', { slots: new Uint16Array(SLOT_COUNT - 1) }],
     ];
-    test.each(broken)('a fold with %s is refused', async (_, part) => {
+    test.each(broken)('a write batch with %s is refused', async (_, part) => {
       const batch = { ...emptyWriteBatch(UNIT, 0, 1), ...part };
       await expect(commit(books, batch)).rejects.toThrow('the fold of entries');
       expect(books.index()).toBe(0);
     });
 
-    test('a fold that leaves out a handle is refused', async () => {
+    test('a write batch that skips a handle is refused', async () => {
       const accounts = new WriteBatchMaker(UNIT).next({ accounts: 3 }).accounts;
       accounts.copyWithin(ACCOUNT_ROW_WORDS, 2 * ACCOUNT_ROW_WORDS);
       const gap = accounts.slice(0, 2 * ACCOUNT_ROW_WORDS);
@@ -190,7 +190,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       ).rejects.toThrow('has account 2, where 1 is the next');
     });
 
-    describe('a fold that fails at its last row', () => {
+    describe('a write batch that fails at its last row', () => {
       let maker: WriteBatchMaker;
       let before: BooksImage;
       let taken: Uint32Array;
@@ -268,7 +268,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
 
     describe('look-ups', () => {
       test.each([false, true])(
-        'answer row, burnt or nothing in the order asked; random ids: %s',
+        'return row, failed id or nothing in the order requested; random ids: %s',
         async (randomIds) => {
           const maker = new WriteBatchMaker(UNIT, { randomIds, mix: 'plain' });
           await commit(books, maker.next({ accounts: 10 }));
@@ -314,7 +314,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       [[9, 9, 2, 7], [8, 8, 3, 7], 1],
       [[0xff, 0, 0, 0], [0x100, 0, 0, 0], 1],
       [[0, 0x8000_0000, 1, 1], [0, 0x7fff_ffff, 1, 1], 0],
-    ])('the largest id of %j and %j is found by number, burnt or not', async (a, b, larger) => {
+    ])('the largest id of %j and %j is found by number, failed or not', async (a, b, larger) => {
       for (const [first, second] of [
         [a, b],
         [b, a],
@@ -359,7 +359,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         expect(books.load().decisions).toEqual(rows(decisionRow(8, 1n), decisionRow(9, 11n)));
       });
 
-      test('channels stand as last folded, in order of the other unit', async () => {
+      test('channels load as last committed, in order of the other unit', async () => {
         const channels = rows(channelRow(10, 5n, 1n), channelRow(2, 2n ** 60n, 3n));
         await commit(books, batch(0, { channels }));
         await commit(books, batch(1, { channels: channelRow(10, 6n, 2n) }));
@@ -438,7 +438,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         }
       });
 
-      test('of a clearing account are the legs of its crossings', () => {
+      test('of a clearing account are the rows of its crossings', () => {
         const found = books.accountTransfers(query(0, {}));
         expect(maker.accountId(0)).toEqual(clearingAccountId(LEDGER, OTHER_UNIT));
         const crossings = all.filter((row) => row[TransferRowWord.kind]! >>> 16 === OTHER_UNIT);
@@ -465,7 +465,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         }
       });
 
-      test('are an error, not an end, where a row is missing or of others', () => {
+      test('are an error, not an end, where a row is missing or belongs to other accounts', () => {
         const missing = timestampOf(all[COUNT - 1]!) + 1n;
         const foreign = all.find((_, at) => !sides[at]!.includes(2));
         for (const newestRowTimestamp of [missing, timestampOf(foreign!)]) {
@@ -476,7 +476,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
   });
 }
 
-/** Commits a copy of the fold; rejects if the books refuse it. */
+/** Commits a copy of the write batch; rejects if the books refuse it. */
 export function commit(books: Books, batch: WriteBatch): Promise<void> {
   return new Promise((resolve, reject) => {
     books.commit(structuredClone(batch), (error) => (error === null ? resolve() : reject(error)));

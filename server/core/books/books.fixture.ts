@@ -48,9 +48,9 @@ export interface WriteBatchMakerOptions {
 }
 
 /**
- * Makes folds such as a machine would, from a seed: balances, linked histories, sparse history,
- * two-phase transfers and crossings. Accounts and amounts are chosen at random, so no limit is
- * kept.
+ * Generates realistic write batches from a seed: balances, linked histories, sparse history,
+ * two-phase transfers and cross-unit transfers. Accounts and amounts are random, so balance limits
+ * are not respected.
  */
 export class WriteBatchMaker {
   readonly unit: number;
@@ -64,7 +64,7 @@ export class WriteBatchMaker {
   readonly #randomIds: boolean;
   readonly #plain: boolean;
   #index = 0;
-  /** The epoch of the newest seal. Folds without transfers have no seal. */
+  /** The epoch of the newest seal. Write batches without transfers have no seal. */
   #epoch = 0;
   #timestamp = FIRST_TIMESTAMP;
   #nextId = 1;
@@ -80,7 +80,7 @@ export class WriteBatchMaker {
     return this.accounts.idOf(handle);
   }
 
-  /** All accounts as they stand after the last fold. */
+  /** Returns all accounts as of the last write batch. */
   accountRows(): Uint32Array {
     return this.accounts.rowsOf(Array(this.accounts.count).keys());
   }
@@ -369,7 +369,7 @@ export class WriteBatchMaker {
   }
 }
 
-/** The leg of an expiry follows from the leg of the pending transfer's own row. */
+/** The row kind of an expiry, by the row kind of the pending transfer. */
 const EXPIRIES = new Map<number, number>([
   [RowKind.both, RowKind.expiry],
   [RowKind.debitSide, RowKind.debitSideExpiry],

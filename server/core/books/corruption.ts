@@ -2,14 +2,17 @@ import { EvenkeelError } from '../error.ts';
 
 const CORRUPT = 'books_rotten';
 
-/** `Books.corruption` begins like this if the books are well-formed, but wrong. They are never loaded again. */
+/**
+ * Prefix of `Books.corruption` for books that are well-formed but disagree with the other replicas.
+ * Such books are never loaded again.
+ */
 export const DIFFERS = 'this replica differs from the others';
 
 export function corruptBooks(text: string, cause?: unknown): EvenkeelError {
   return new EvenkeelError(CORRUPT, text, { cause });
 }
 
-/** Reads and commits of `Books` fail with such an error when they meet damage. */
+/** Whether `error` is the one that reads and commits of `Books` fail with on corrupt data. */
 export function isCorruptBooks(error: unknown): error is EvenkeelError {
   return error instanceof EvenkeelError && error.code === CORRUPT;
 }

@@ -27,7 +27,7 @@ export interface OpenPending {
   readonly deadline: bigint;
 }
 
-/** The pending transfers that nothing has resolved, and what a fold says of all pending ones. */
+/** Tracks the unresolved pending transfers, and the pending-state rows for the next write batch. */
 export class MadePendings {
   readonly open: OpenPending[] = [];
   /** The states are found by row timestamp. */
@@ -101,7 +101,7 @@ export class MadeCrossings {
     this.#changed = true;
   }
 
-  /** A fold does not mention a crossing that it both opens and closes. */
+  /** Closes a cross-unit transfer. A write batch omits one that it both opens and closes. */
   settle(hold: OpenCrossing): void {
     this.open.splice(this.open.indexOf(hold), 1);
     const at = this.#opened.indexOf(hold);

@@ -21,7 +21,10 @@ import {
 } from './snapshot.ts';
 import { SnapshotTotals } from './snapshot-totals.ts';
 
-/** Books that have a horizon, and not its base yet. */
+/**
+ * Input of `computeBase`: books that have adopted an archive horizon, but have not yet summarized
+ * the rows behind it.
+ */
 export interface BaseSource {
   readonly horizon: Horizon;
   readonly former: BooksBase | null;
@@ -29,14 +32,16 @@ export interface BaseSource {
   readonly source: AuditSource;
   readonly saltKey: Uint8Array;
   readonly hasher: Hasher;
-  /** Gives the rows that never change, from the former base up to the new one. */
+  /** Returns the immutable rows between the previous archive horizon and the new one. */
   rows(extent: BaseExtent): Iterable<BooksChunk>;
+  /** Returns the rows behind the new archive horizon that are not to be deleted. */
   kept(extent: BaseExtent): Iterable<BooksChunk>;
 }
 
 /**
- * Computes the base of the horizon. It yields the parts and the newly kept rows, and last the chunk
- * that puts the base in force. Throws `audit_differs` if the rows are not those of the horizon's backup.
+ * Computes the base (the summary of archived rows) for a new horizon, as chunks to store: the audit
+ * log's parts, the newly kept rows, and last the chunk that activates the base. Throws
+ * `audit_differs` if the rows don't match the horizon's backup.
  */
 export function* computeBase(books: BaseSource): Generator<BooksChunk> {
   const { horizon, former } = books;
@@ -64,7 +69,10 @@ export function* computeBase(books: BaseSource): Generator<BooksChunk> {
   yield { table: SnapshotTable.base, rows: encodeBase(base) };
 }
 
-/** Joins parts to chunks. Where no part comes, an empty chunk shows that the work goes on. */
+/**
+ * Packs the parts of the archived audit log's summary into snapshot chunks. An empty group yields a
+ * chunk too, perhaps an empty one, so that the caller sees progress.
+ */
 export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<BooksChunk, T> {
   const parts: BasePart[] = [];
   for (let bytes = 0; ; ) {
@@ -81,7 +89,11 @@ export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<Books
   }
 }
 
-/** A chain from another unit has its notes there, and may be older than notes that are deleted. */
+/**
+ * Returns the timestamp of the oldest cross-unit transfer that began in this unit and is open at
+ * the seal, or 2^63 - 1. Chains from other units don't count: their notes are stored there, and
+ * they may be older than notes that are already deleted.
+ */
 function oldestOpen(content: Uint32Array): bigint {
   const { opened } = readSeal(content);
   let oldest = 2n ** 63n - 1n;

@@ -38,7 +38,7 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
       expect(books.notesBetween(1, 2, 9)).toEqual(notes[1]);
     });
 
-    test('an erasure leaves the head, and hits only earlier notes with its key', async () => {
+    test('an erasure leaves the header, and affects only earlier notes with its key', async () => {
       const [old, other, again] = [1, 2, 1].map((id) => madeNote(id, 9n, 'a', `text ${id}`));
       const restored = headOf(madeNote(3, 9n, 'a'));
       await put([old!, other!, erasureOf(old!, ErasureReason.notBooked), again!, restored]);
@@ -98,7 +98,7 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
       expect(search(books, 'a')).toEqual([]);
     });
 
-    test('a copy brings the new notes, and the erasures that its receiver has missed', async () => {
+    test('a snapshot brings the new notes, and the erasures that its receiver has missed', async () => {
       hosts.push(make());
       const target = hosts[1]!.open(UNIT);
       const notes = Array.from({ length: 400 }, (_, i) =>
@@ -114,7 +114,7 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
       expect(target.erasedIndex).toBe(2);
     });
 
-    test('notes stay as they were committed, though later ones get the same room', async () => {
+    test('committed notes are unchanged when their buffer is reused', async () => {
       const notes = Array.from({ length: 3_600 }, (_, i) =>
         madeNote(i, BigInt(i), `R${i}`, 'Rent for May'),
       );
@@ -130,7 +130,7 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
       expect(books.notesBetween(0, ALL, ALL).join()).toBe(notes.join());
     });
 
-    test('a fold is refused if a note lacks its event', async () => {
+    test('a write batch is refused if a note has no event', async () => {
       const batch = maker.next({ notes: [madeNote(1, 1n, 'a')] });
       await expect(commit(books, { ...batch, events: new Uint32Array(0) })).rejects.toThrow(
         'event',

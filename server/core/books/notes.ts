@@ -1,4 +1,6 @@
-/** All books keep notes (ledger/note.ts) by the rules in this file. */
+/**
+ * Rules for storing transfer notes (ledger/note.ts) that all implementations of the books share.
+ */
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EVENT_ROW_WORDS, EventRowWord } from '../../../ledger/layout.ts';
 import {
@@ -10,32 +12,41 @@ import {
 } from '../../../ledger/note.ts';
 import { concat, safeIntegerAt, u64At } from '../words.ts';
 
-/** A note is found by the id and the timestamp of its transfer, with which it begins. */
+/**
+ * Size of a transfer note's key: its transfer's id and timestamp, which are the note's first words.
+ */
 export const NOTE_KEY_WORDS = NoteWord.ledger;
 
+/** A search for transfer notes by their payment reference. */
 export interface ReferenceQuery {
-  /** The UTF-8 of the reference is never empty. */
+  /** The payment reference to search for, in UTF-8. Never empty. */
   readonly reference: Uint8Array;
-  /** The range of the transfers' timestamps in ns, both ends included. */
+  /** Start of the inclusive range of the transfers' timestamps, in ns. */
   readonly fromTimestamp: bigint;
   readonly toTimestamp: bigint;
-  /** The newest notes come first if this is true, and the oldest otherwise. */
+  /** Whether the newest notes come first. */
   readonly reversed: boolean;
-  /** This is at least 1. Notes of one timestamp stay together, even beyond the limit. */
+  /** Page size, at least 1. A page exceeds it rather than split the notes of one timestamp. */
   readonly limit: number;
 }
 
 export interface ReferencePage {
-  /** Each key has NOTE_KEY_WORDS. There may be few or none though the search is not complete. */
+  /**
+   * The keys of the notes found, NOTE_KEY_WORDS each. A page may be short or empty although the
+   * search is not complete.
+   */
   readonly keys: Uint32Array;
   /**
-   * The search goes on with this `fromTimestamp`, or this `toTimestamp` if it is reversed. Null
-   * means that it is complete.
+   * The `fromTimestamp` of the next page, or its `toTimestamp` if the search is reversed. Null if
+   * the search is complete.
    */
   readonly next: bigint | null;
 }
 
-/** `found` has in any order all keys of the query that come before `next`, and perhaps later ones. */
+/**
+ * Sorts note keys and cuts them to one page. `found` must contain, in any order, all matching keys
+ * before `next` (the timestamp at which the search stopped), and may contain later ones.
+ */
 export function pageOfKeys(
   found: Uint32Array,
   { reversed, limit }: ReferenceQuery,
@@ -58,7 +69,7 @@ export function sequenceOfNote(notes: Uint32Array, at: number): number {
   return safeIntegerAt(notes, at + NoteWord.sequence);
 }
 
-/** Gives the erasures among EVENT rows in the form that a fold has them. */
+/** Returns the note erasures among EVENT rows, packed as in `WriteBatch.notes`. */
 export function erasuresIn(events: Uint32Array): Uint32Array {
   const erasures: Uint32Array[] = [];
   for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
@@ -74,7 +85,10 @@ export function erasuresIn(events: Uint32Array): Uint32Array {
   return concat(erasures);
 }
 
-/** True if one of these EVENT rows is an erasure that a user has asked for, here or elsewhere. */
+/**
+ * Whether any of the EVENT rows is a note erasure that a user requested, rather than the automatic
+ * one for a transfer that was not booked.
+ */
 export function hasAskedErasure(events: Uint32Array): boolean {
   for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
     if (events[at + EventRowWord.kind] !== RECORD_KIND.erasure) continue;

@@ -6,6 +6,7 @@ import type { Books } from './books.ts';
 import { sequenceOfNote } from './notes.ts';
 import { isPendingTransfer } from './row.ts';
 
+/** The bounds of what an archive horizon covers. */
 export type BaseExtent = Pick<BooksBase, 'horizon' | 'eventCount' | 'notesFrom'>;
 
 interface PendingRows {
@@ -13,8 +14,8 @@ interface PendingRows {
 }
 
 /**
- * Tells what stays of all that lies behind a base. The answers are the same however much has been
- * deleted, and whatever has been booked since.
+ * Decides which ids, rows and notes behind an archive horizon are kept. The results don't depend on
+ * how much has already been deleted, or on what was booked since.
  */
 export class Retention {
   readonly base: BaseExtent;
@@ -27,7 +28,7 @@ export class Retention {
     this.#pendings = pendings;
   }
 
-  /** The id stays in the index although its row goes. */
+  /** Whether an id stays in the id index after its row is deleted. */
   hasId(id: Uint32Array, at: number): boolean {
     return !this.base.horizon.retires(id, at);
   }
@@ -42,8 +43,9 @@ export class Retention {
   }
 
   /**
-   * A note stays with the row of its transfer. Notes are deleted before rows, so a note without a row
-   * is remote, or its transfer is on the way or was refused.
+   * Whether a transfer note is kept. It is kept as long as its transfer's row. Notes are deleted
+   * before rows, so a note without a row belongs to a transfer that is in other units, in flight or
+   * refused.
    */
   hasNote(notes: Uint32Array, at: number): boolean {
     const timestamp = u64At(notes, at + NoteWord.timestamp);

@@ -14,7 +14,7 @@ export {
   rowKindOf,
 } from '../../../ledger/row-kind.ts';
 
-/** True if the row books a pending transfer, which has a PendingState. */
+/** Whether the row books a pending transfer, and so has a PendingState. */
 export function isPendingTransfer(rows: Uint32Array, at = 0): boolean {
   const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
   return (flags & TransferFlag.pending) !== 0 && isTransfer(rows, at);
@@ -30,8 +30,8 @@ export function sameId(a: Uint32Array, aOffset: number, b: Uint32Array, bOffset:
 }
 
 /**
- * Says which side of the row belongs to the account. If an account of the record lives in another
- * unit, the clearing account stands in for it.
+ * Returns which side of the row belongs to the account, or null for neither. If one of the
+ * transfer's accounts is in another unit, that side belongs to the clearing account.
  */
 export function sideOf(row: Uint32Array, accountId: Uint32Array): 'debit' | 'credit' | null {
   const debit = clearsDebit(row)
@@ -49,7 +49,10 @@ function isClearingAccount(row: Uint32Array, accountId: Uint32Array): boolean {
   return sameId(clearingId, 0, accountId, 0);
 }
 
-/** Copies the rows that pass the test. Notes have `rowWords` 1. */
+/**
+ * Returns a copy of the rows that pass `test`. Pass `rowWords` 1 for variable-length transfer
+ * notes.
+ */
 export function pick(
   rows: Uint32Array,
   rowWords: number,

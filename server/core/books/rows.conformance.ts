@@ -30,7 +30,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     let host: BooksUnderTest;
     let books: Books;
     let maker: WriteBatchMaker;
-    /** Rows have their pending states after the last fold. */
+    /** All rows, with their pending states after the last write batch. */
     let rows: Uint32Array[];
     let history: Uint32Array[];
     let burnt: Uint32Array[];
@@ -53,7 +53,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     });
     afterEach(() => host.dispose());
 
-    test('stand for every leg and every pending state here', () => {
+    test('cover every row kind and every pending state here', () => {
       const legs = new Set(rows.map(rowKindOf));
       expect(legs).toEqual(new Set(Object.values(RowKind)));
       const states = new Set(rows.map((row) => row[TransferRowWord.pendingState]));
@@ -66,7 +66,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
       expect(books.lookUp(ids)).toEqual(transfers);
     });
 
-    test('of a hold that was given back have no id', () => {
+    test('of a released reservation have no id', () => {
       const released = rows.filter((row) => rowKindOf(row) === RowKind.release);
       expect(released.length).toBeGreaterThan(10);
       for (const row of released) expect(books.lookUp(row.slice(0, 4))).toEqual([null]);
@@ -79,7 +79,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
       expect(books.rowsAt(new Uint32Array(0))).toEqual([]);
     });
 
-    test('tell the amount that was asked for, where it was another', () => {
+    test('return the requested amount, where it differs from the booked one', () => {
       const { requested } = maker.pendings;
       expect(requested.size).toBeGreaterThan(50);
       const expected = rows.map((row) => requested.get(timestampOf(row)) ?? null);
@@ -125,7 +125,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
       expectScans({ kind: 'pending' }, pending);
     });
 
-    test('in one fold may be booked and resolved', async () => {
+    test('may be booked and resolved in one write batch', async () => {
       const row = new Uint32Array(TRANSFER_ROW_WORDS);
       const timestamp = timestampOf(rows.at(-1)!) + 100n;
       row[TransferWord.id] = 77;
@@ -175,13 +175,13 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
       }
     });
 
-    test('timeouts are of one index: after a commit what is left of them is refused', async () => {
+    test('loaded timeouts are of one index: reading the rest after a commit is refused', async () => {
       const { timeouts } = books.load();
       await commit(books, maker.next({ transfers: 1 }));
       expect(() => [...timeouts]).toThrow('before all timeouts were loaded');
     });
 
-    test('give their ids in slices, burnt ones too, ascending', () => {
+    test('return their ids in slices, failed ones too, ascending', () => {
       const taken = [...rows.filter((row) => hasOwnId(row)), ...burnt].map((row) =>
         row.slice(0, 4),
       );

@@ -22,7 +22,7 @@ import { putU64 } from '../words.ts';
 
 export const FIRST_TIMESTAMP = 1_800_000_000_000_000_000n;
 
-/** This fold changes nothing but the index. */
+/** Returns a write batch that changes only the index. */
 export function emptyWriteBatch(
   unit: number,
   afterIndex: number,

@@ -8,7 +8,10 @@ const USER_DATA_WORD = {
   128: TransferWord.userData128,
 } as const;
 
-/** Books have no index of zeros, so such a scan would find nothing although there are many rows. */
+/**
+ * Throws if the query's user data is 0 or out of range. Zeros are not indexed, so such a scan would
+ * silently find nothing.
+ */
 export function assertScan({ source }: ScanQuery): void {
   if (source.kind !== 'userData') return;
   const { value, bits } = source;
@@ -17,7 +20,7 @@ export function assertScan({ source }: ScanQuery): void {
   }
 }
 
-/** True if the row, with its pending state, belongs to this source. */
+/** Whether the row, with its pending state, matches a scan's `source`. */
 export function isInScan(row: Uint32Array, source: ScanQuery['source']): boolean {
   switch (source.kind) {
     case 'all':

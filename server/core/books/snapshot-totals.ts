@@ -16,9 +16,10 @@ import { addSums, burntSum, eventsSum, historySum, requestedSum, transfersSum } 
 type RowsField = 'transferCount' | 'requestedCount' | 'eventCount' | 'rowSum' | 'lastRowTimestamp';
 
 /**
- * Counts and sums the rows of a copy while it is built. If own rows are not the source's, or rows
- * are lost or damaged, a count or a sum of CRC-32s differs in the end. The contents of notes may be
- * erased, so they are in no sum, and are checked by the hashes in their events.
+ * Verifies a snapshot while it is received, by counting its rows and summing their CRC-32s. If rows
+ * are lost or corrupt, or the receiver's existing rows differ from the source's, a total differs in
+ * the end. Transfer notes may be erased, so they are not summed but checked against the hashes in
+ * their events.
  */
 export class SnapshotTotals {
   #transferCount: number;
@@ -29,13 +30,16 @@ export class SnapshotTotals {
   #decisionCount = 0;
   #eventCount: number;
   #lastRowTimestamp: bigint;
-  /** The notes of these events have not come yet. The map leads from a sequence to the body. */
+  /** Bodies of note events whose note has not arrived yet, by event sequence. */
   readonly #owedNotes = new Map<number, Uint32Array>();
   #kept = new KeptTotals();
-  /** This base has come. If the copy had no rows before, it `isStart`, and needs what is kept. */
+  /**
+   * The base (summary of archived rows) that has been received, or null. `isStart` means that the
+   * receiver had no rows before, so it needs the rows that are kept behind the archive horizon.
+   */
   base: (BooksBase & { readonly isStart: boolean }) | null = null;
 
-  /** The copy starts from the rows of `has`. */
+  /** `has` holds the totals of the rows that the receiver already has. */
   constructor(has: Pick<BooksState, RowsField>) {
     this.#transferCount = has.transferCount;
     this.#requestedCount = has.requestedCount;
@@ -45,8 +49,8 @@ export class SnapshotTotals {
   }
 
   /**
-   * Call this before anything is done with the chunk. Throws `copy_differs` if there can be no such
-   * chunk.
+   * Adds a chunk to the totals. Call it before the chunk is used. Throws `copy_differs` if the
+   * chunk is invalid.
    */
   add({ table, rows }: BooksChunk): void {
     const rowWords = SNAPSHOT_ROW_WORDS[table];
@@ -95,7 +99,10 @@ export class SnapshotTotals {
     }
   }
 
-  /** Counts a block of transfers with these timestamps. */
+  /**
+   * Adds a stored block of `count` transfers, with checksum `sum` and row timestamps from `first`
+   * to `last`.
+   */
   addBlock(count: number, sum: number, first: bigint, last: bigint): void {
     if (first <= this.#lastRowTimestamp) throw differs(`row ${first} comes twice or late`);
     this.#lastRowTimestamp = last;
@@ -107,7 +114,7 @@ export class SnapshotTotals {
     this.#rowSum = addSums(this.#rowSum, sum);
   }
 
-  /** The totals of the rows that never change. Throws `copy_differs` if anything is missing. */
+  /** The totals of the immutable rows. Throws `copy_differs` if a note or a kept row is missing. */
   get rows(): Pick<BooksState, RowsField> {
     this.#assertComplete();
     return {
@@ -119,7 +126,7 @@ export class SnapshotTotals {
     };
   }
 
-  /** Throws `copy_differs` unless the rows that never change are all those of `state`. */
+  /** Throws `copy_differs` unless the totals of the immutable rows match `state`. */
   finishRows(state: BooksState): void {
     this.#assertComplete();
     mustAgree([
@@ -200,6 +207,7 @@ function mustAgree(found: readonly [string, number | bigint, number | bigint][])
   }
 }
 
+/** Returns the error `copy_differs`: a received snapshot doesn't match its source. */
 export function differs(what: string): EvenkeelError {
   return new EvenkeelError('copy_differs', `copy_differs: ${what}`);
 }

@@ -25,7 +25,7 @@ const NEVER_CHANGING: readonly number[] = [
   SnapshotTable.events,
 ];
 
-/** The contract of copies from the books of one server to those of another. */
+/** The contract of snapshots from one server's books to another's. */
 export function describeCopies(name: string, make: () => BooksUnderTest): void {
   describe(`${name} are copied to another server`, () => {
     let hosts: [BooksUnderTest, BooksUnderTest];
@@ -73,7 +73,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       await expectEqual();
     });
 
-    test('in what is missing alone, of rows that never change', async () => {
+    test('with only the missing ones of the immutable rows', async () => {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 4 }));
       await batch(source, writeBatches);
       await batch(target, writeBatches.slice(0, 2));
@@ -83,7 +83,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       expect(chunks.every(({ rows }) => rows.byteLength <= SNAPSHOT_CHUNK_BYTES)).toBe(true);
     });
 
-    test('and go on from there: folds, look-ups and histories', async () => {
+    test('and continue from there: commits, look-ups and histories', async () => {
       const maker = new WriteBatchMaker(UNIT, { seed: 5 });
       const writeBatches = someWriteBatches(maker);
       await batch(source, writeBatches);
@@ -117,7 +117,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       expect(target.scan(scan).length).toBeGreaterThan(0);
     });
 
-    test('as of one index, while both go on folding', async () => {
+    test('as of one index, while both keep committing', async () => {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 6 }));
       await batch(source, writeBatches.slice(0, 3));
       await batch(target, writeBatches.slice(0, 1));
@@ -140,7 +140,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       await expectEqual();
     });
 
-    test('not at all if a row is damaged, lost, doubled, or from elsewhere', async () => {
+    test('not at all if a row is corrupt, lost, duplicated, or from elsewhere', async () => {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 7 }));
       await batch(source, writeBatches);
       const reading = source.copy(null, null);
@@ -178,7 +178,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       await expectEmpty(target);
     });
 
-    test('not over own rows that are others, but then from nothing', async () => {
+    test('not on top of existing rows that differ, but then from nothing', async () => {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 8 }));
       await batch(source, writeBatches);
       const other = structuredClone(writeBatches[0]!);
@@ -210,7 +210,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       await expectEqual();
     });
 
-    test('in parts, each of which stays there whatever becomes of the next', async () => {
+    test('in parts, each of which is kept whatever happens to the next', async () => {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 11 }));
       await batch(source, writeBatches.slice(0, 4));
       await batch(target, writeBatches.slice(0, 1));
@@ -284,7 +284,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       await expectEqual();
     });
 
-    test('whatever they hold and wherever the other stands', async () => {
+    test('whatever they hold and whatever the receiver has', async () => {
       const world = fc.record({
         seed: fc.nat(),
         randomIds: fc.boolean(),
@@ -358,7 +358,7 @@ async function readOut(
   return { ...offer, chunks };
 }
 
-/** These five folds have everything that books can hold. */
+/** Returns 5 write batches that cover everything that books can hold. */
 export function someWriteBatches(maker: WriteBatchMaker): WriteBatch[] {
   const slots = Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => slot % 3);
   return [
@@ -390,7 +390,7 @@ function rowsOfTable(chunks: readonly BooksChunk[], table: number): Uint32Array 
   return chunks[at(chunks, table)]!.rows;
 }
 
-/** These functions turn the calls of a reading and a build into promises. */
+/** Opens a snapshot, as a promise. */
 function openReading(reading: BooksReading): Promise<BooksOffer> {
   return new Promise((resolve, reject) =>
     reading.open((error, offer) => (error === null ? resolve(offer!) : reject(error))),

@@ -15,7 +15,7 @@ import { noteEnd } from '../../../ledger/note.ts';
 import { BASE_WORDS, KEPT_ID_WORDS } from './base.ts';
 import type { RowSums } from './sum.ts';
 
-/** Describes books at one index, without their rows. */
+/** Summary of a unit's books at one log index: counts, checksums and metadata, without the rows. */
 export interface BooksState extends RowSums {
   readonly unit: number;
   readonly index: number;
@@ -25,7 +25,7 @@ export interface BooksState extends RowSums {
   readonly ruleVersion: number;
   /** The timestamp of the newest row, or 0n if there is none. */
   readonly lastRowTimestamp: bigint;
-  /** Rows of all legs count. */
+  /** Number of transfer rows of all kinds. */
   readonly transferCount: number;
   readonly requestedCount: number;
   readonly burntCount: number;
@@ -34,29 +34,42 @@ export interface BooksState extends RowSums {
   readonly keyGeneration: number;
   readonly membership: Uint8Array | null;
   readonly slots: Uint16Array | null;
-  /** These are the words of the unit's horizon, if it has one. */
+  /** The unit's encoded archive horizon, if it has one. */
   readonly horizon?: Uint32Array | undefined;
-  /** The epoch of the base's horizon, if these books have a base. Replicas differ in this. */
+  /**
+   * Epoch of the archive horizon behind which these books may already delete rows, if any. It can
+   * differ between replicas.
+   */
   readonly baseEpoch?: number | undefined;
-  /** True for new books that have rows, and wait for their sorted runs. `rowSum` lacks the history then. */
+  /**
+   * Set on books under construction that have received rows, but not yet their indexes (sorted
+   * runs). `rowSum` then excludes the balance history.
+   */
   readonly lacksRuns?: true | undefined;
 }
 
 /**
- * What a receiver takes:
- * - rows: whole rows only, as a base has them.
- * - blocks: transfers in the blocks in which they are stored. It makes its own indexes of them.
- * - runs: if it has no transfers yet, the source's sorted runs too, in a part after all large ones.
+ * The formats in which a receiver may ask for a snapshot:
+ * - rows: individual rows, as in a base backup.
+ * - blocks: transfers in their stored blocks. The receiver builds its own indexes.
+ * - runs: like blocks, but a receiver without transfers also gets the source's indexes (LSM sorted
+ *   runs), after all the large parts.
  */
 export const SNAPSHOT_FORMS = ['rows', 'blocks', 'runs'] as const;
 export type SnapshotForm = (typeof SNAPSHOT_FORMS)[number];
 
-/** True if the receiver's sorted runs are to be those of a source. */
+/**
+ * Whether the receiver of a snapshot gets the source's indexes (LSM sorted runs) instead of
+ * building its own.
+ */
 export function takesRuns(have: BooksState | null, form: SnapshotForm): boolean {
   return form === 'runs' && (have === null || have.transferCount === 0 || have.lacksRuns === true);
 }
 
-/** These numbers are part of the protocol between servers, so one is never used again. */
+/**
+ * The table that a snapshot chunk belongs to. The numbers are part of the protocol between servers,
+ * and are never reused.
+ */
 export const SnapshotTable = {
   accounts: 1,
   transfers: 2,
@@ -77,14 +90,17 @@ export const SnapshotTable = {
   keptIds: 17,
   keptNotes: 18,
   transferBlocks: 19,
-  /** An empty chunk begins each part whose rows come without history, and are not to be indexed. */
+  /**
+   * Marker: an empty chunk that opens each part whose rows come without balance history and must
+   * not be indexed, because the source's indexes follow later.
+   */
   withoutRuns: 20,
   runList: 21,
   runSegments: 22,
   runBlocks: 23,
 } as const;
 
-/** A row of each table has this many words, in the forms of layout.ts. */
+/** Row size in words of each SnapshotTable, as defined in layout.ts. 1 means variable length. */
 export const SNAPSHOT_ROW_WORDS: Readonly<Record<number, number>> = {
   [SnapshotTable.accounts]: ACCOUNT_ROW_WORDS,
   [SnapshotTable.transfers]: TRANSFER_ROW_WORDS,
@@ -97,7 +113,7 @@ export const SNAPSHOT_ROW_WORDS: Readonly<Record<number, number>> = {
   [SnapshotTable.channels]: CHANNEL_ROW_WORDS,
   [SnapshotTable.seals]: SEAL_ROW_WORDS,
   [SnapshotTable.events]: EVENT_ROW_WORDS,
-  /** Notes differ in length (note.ts), and a chunk has whole ones. */
+  /** Transfer notes vary in length (note.ts). A chunk contains only whole notes. */
   [SnapshotTable.notes]: 1,
   [SnapshotTable.base]: BASE_WORDS,
   [SnapshotTable.baseParts]: 1,
@@ -105,7 +121,7 @@ export const SNAPSHOT_ROW_WORDS: Readonly<Record<number, number>> = {
   [SnapshotTable.keptRequested]: REQUESTED_ROW_WORDS,
   [SnapshotTable.keptIds]: KEPT_ID_WORDS,
   [SnapshotTable.keptNotes]: 1,
-  /** These are stored values (server/books/snapshot/stored-values.ts). */
+  /** Values as they are stored in SQLite (server/books/snapshot/stored-values.ts). */
   [SnapshotTable.transferBlocks]: 1,
   [SnapshotTable.withoutRuns]: 1,
   [SnapshotTable.runList]: 1,
@@ -113,49 +129,51 @@ export const SNAPSHOT_ROW_WORDS: Readonly<Record<number, number>> = {
   [SnapshotTable.runBlocks]: 1,
 };
 
-/** Whole rows of one table. The receiver owns the buffer. */
+/** One chunk of a snapshot: whole rows of one SnapshotTable. The receiver owns the buffer. */
 export interface BooksChunk {
   readonly table: number;
   readonly rows: Uint32Array;
 }
 
-/** What a reading of a unit's books is about to give. */
+/** Describes the data that a SnapshotCursor is about to return. */
 export interface BooksOffer {
   readonly state: BooksState;
   /**
-   * True if only the next rows that never change will come, because there are too many to send
-   * everything in one cut.
+   * Whether only the next batch of immutable rows follows, because too many are missing to send
+   * everything from one consistent state.
    */
   readonly isPart: boolean;
-  /** If the part has the sorted runs, these are all with a lower number. */
+  /** If this part includes the indexes: it has all sorted runs numbered below this value. */
   readonly runsBelow?: number;
 }
 
 /**
- * Reads a unit's books while they go on. Transfers, requested amounts, history and events never
- * change, so only those beyond `have.lastRowTimestamp` or `have.eventCount` come. All other tables
- * come whole, and then everything is of one state; a part has none of these tables. Make one call
- * at a time; each `done` comes later, with an error if the books can't be read.
+ * Reads a snapshot of a unit's books while they are being written. Make one call at a time. Each
+ * `done` is called asynchronously, with an error if the books can't be read.
  *
- * A note comes after its event, and without its content if it is erased by then. The receiver
- * applies each erasure among the events to the notes that it has.
- *
- * If the source has a newer base (base.ts) than the receiver, that comes first, with its parts and
- * all that is kept behind it. Rows then begin after the base. The receiver must have all rows up to
- * the base, or none at all.
+ * - Transfers, requested amounts, balance history and events are immutable, so only those beyond
+ *   the receiver's `lastRowTimestamp` or `eventCount` are returned.
+ * - All other tables are returned whole, from one consistent state, but not in an intermediate
+ *   part.
+ * - A transfer note follows its event, without content if it has been erased. The receiver applies
+ *   each erasure among the events to the notes that it has.
+ * - If the source has a newer archive base (base.ts) than the receiver, the base comes first, with
+ *   everything that is kept behind it, and rows start after it. The receiver must then have all
+ *   rows up to the base, or none.
  */
 export interface BooksReading {
-  /** Call this first. */
+  /** Opens the snapshot and reports what it will contain. Call it first. */
   open(done: (error: Error | null, offer: BooksOffer | null) => void): void;
-  /** Gives the next chunk, of at most SNAPSHOT_CHUNK_BYTES, or null at the end. */
+  /** Reads the next chunk, of at most SNAPSHOT_CHUNK_BYTES, or null at the end. */
   next(done: (error: Error | null, chunk: BooksChunk | null) => void): void;
-  /** This may be called at any time; no `done` comes after it. */
+  /** Ends the read, at any time. No callback is called afterwards. */
   close(): void;
 }
 
 /**
- * True if the rows that never change first go in parts of `partRows`. No snapshot of the books is
- * held for a part, and what has arrived stays. `partRows` is null if the receiver takes no parts.
+ * Whether a snapshot's next transfer is an intermediate part, because the receiver is missing more
+ * than `partRows` immutable rows. Such a part holds no read transaction open, and the receiver
+ * keeps it durably. `partRows` is null if the receiver wants everything at once.
  */
 export function isPartNext(
   have: BooksState | null,
@@ -169,43 +187,43 @@ export function isPartNext(
 }
 
 /**
- * Builds a new generation of a unit's books beside the one in force. Nothing of it counts before
- * `install`: a crash leaves the old generation, and what was kept of the new one. Make one call at
- * a time; each `done` comes later.
+ * Builds a new generation of a unit's books from a snapshot, beside the current one. Nothing takes
+ * effect before `install`: a crash leaves the old generation, and the saved parts of the new one.
+ * Make one call at a time; each `done` is called asynchronously.
  */
 export interface BooksBuild {
-  /** The new books take about this much of the disk so far. */
+  /** Approximate size of the new books on disk so far. */
   readonly bytes: number;
-  /** Call this first. It gives the state whose never-changing rows are here already. */
+  /** Opens the build, and reports the state whose immutable rows it already has. Call it first. */
   open(done: (error: Error | null, has: BooksState | null) => void): void;
-  /** Takes over the chunk's buffer. */
+  /** Adds a chunk, and takes ownership of its buffer. */
   add(chunk: BooksChunk, done: (error: Error | null) => void): void;
   /**
-   * Call this when all chunks of a part were added; `state` is the one that the sender gave for it.
-   * It makes the rows durable, and gives what the new books have now. Only books at the same index
-   * or later can go on from there.
+   * Makes an intermediate part durable once all its chunks are added, and reports what the new
+   * books now have. `state` is what the sender announced for the part. Only a source at that index
+   * or later can continue the build.
    */
   keep(state: BooksState, done: (error: Error | null, has: BooksState | null) => void): void;
   /**
-   * Checks that the books now are what `state` says, and makes them durable. The error is
-   * `copy_differs` if they are not.
+   * Verifies the finished books against `state`, and makes them durable. Fails with `copy_differs`
+   * on a mismatch.
    */
   finish(state: BooksState, done: (error: Error | null) => void): void;
   /**
-   * Puts the new books in force by one rename; call this after `finish`. The books must have no
-   * commit under way. All reads after `done` see the new books, beginning with `load()`.
+   * Activates the new books by an atomic rename. Call it after `finish`, with no commit in
+   * progress. All reads after `done` see the new books, starting with `load()`.
    */
   install(done: (error: Error | null) => void): void;
   /**
-   * Stops building, at any time before `install`; no `done` comes after it. The next build goes on
-   * from what was kept.
+   * Stops building, at any time before `install`. No callback is called afterwards. The next build
+   * resumes from the parts that `keep` has saved.
    */
   pause(): void;
-  /** Stops building like `pause`, but keeps nothing. */
+  /** Stops building like `pause`, and deletes the new books. */
   abandon(): void;
 }
 
-/** Cuts rows into chunks that fit into one message each. */
+/** Splits rows into snapshot chunks that fit in one message each. */
 export function* chunksOf(table: number, rows: Uint32Array): Generator<BooksChunk> {
   if (table === SnapshotTable.notes || table === SnapshotTable.keptNotes) {
     yield* chunksOfNotes(table, rows);
@@ -225,13 +243,13 @@ function* chunksOfNotes(table: number, notes: Uint32Array): Generator<BooksChunk
   }
 }
 
-/** A chunk of this table holds at most this many rows. */
+/** Returns the maximum number of rows in a snapshot chunk of `table`. */
 export function copyRowsMax(table: number): number {
   return Math.floor(SNAPSHOT_CHUNK_BYTES / (SNAPSHOT_ROW_WORDS[table]! * 4));
 }
 
 /**
- * Chunks of this size keep a link busy with a few of them under way, and what waits behind them
- * waits some milliseconds.
+ * Maximum size of a snapshot chunk. A few chunks in flight keep a link busy, and delay other
+ * messages by only some milliseconds.
  */
 export const SNAPSHOT_CHUNK_BYTES = 256 << 10;

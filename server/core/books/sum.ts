@@ -10,21 +10,22 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 
-/** Sums stay below this, so that adding a CRC to one is exact in a double. */
+/** Modulus of the checksum sums. It keeps the addition of a CRC exact in a double. */
 const SUM_END = 2 ** 48;
 
-/** The CRC-32 of a row covers this many words, as the books store it. */
+/** Number of words of a transfer row that its CRC-32 covers. */
 const TRANSFER_CRC_WORDS = TransferRowWord.crc;
 const FAILED_ID_CRC_WORDS = FailedIdRowWord.timestamp + 2;
 
 /**
- * Tells whether two books have the same rows of the kinds that never change, by the sum of their
- * CRC-32s. The sum doesn't depend on how the rows were split into folds. So a replica that lacks
- * the newest rows can prove, from what it gets, that all older ones are the same.
+ * Sums of the CRC-32s of a unit's immutable rows. They don't depend on how the rows were split into
+ * write batches. So a replica that receives only the newest rows can verify that its older ones
+ * match the source's too.
  */
 export interface RowSums {
-  /** The sum covers transfers, requested amounts, history and events. */
+  /** Sum of the CRC-32s of all transfers, requested amounts, balance history and events. */
   readonly rowSum: number;
+  /** Sum of the CRC-32s of all failed ids (tombstones). */
   readonly burntSum: number;
 }
 

@@ -25,12 +25,12 @@ import { CLOSED_ROW_WORDS, type WriteBatch } from '../../../ledger/write-batch.t
 import { safeIntegerAt } from '../words.ts';
 import { sequenceOfNote } from './notes.ts';
 
-/** Timestamps and deadlines end at 2^63; this is the high word of that. */
+/** High word of 2^63, the exclusive upper bound of timestamps and deadlines. */
 const TIMESTAMP_HI_END = 0x8000_0000;
 
 /**
- * Throws if no sound machine can have made this fold. All books check this before they change
- * anything. They check the index themselves, where they keep it.
+ * Throws if the write batch is malformed. Every implementation of the books calls this before it
+ * changes anything, and checks the batch's log index itself.
  */
 export function assertWriteBatch(batch: WriteBatch, unit: number): void {
   check(
@@ -65,7 +65,10 @@ export function assertWriteBatch(batch: WriteBatch, unit: number): void {
   assertNotes(batch);
 }
 
-/** Handles count up from 0, so new accounts must take the next ones, and balances have older ones. */
+/**
+ * Throws unless the batch's new accounts have the next consecutive handles (which count from 0),
+ * and its balances belong to existing accounts.
+ */
 export function assertDenseHandles(batch: WriteBatch, accountCount: number): void {
   const { accounts, balances } = batch;
   let next = accountCount;
@@ -79,7 +82,9 @@ export function assertDenseHandles(batch: WriteBatch, accountCount: number): voi
   }
 }
 
-/** Events count up from 1, so new ones must take the next numbers. */
+/**
+ * Throws unless the batch's events have the next consecutive sequence numbers (which count from 1).
+ */
 export function assertDenseEvents(batch: WriteBatch, eventCount: number): void {
   let next = eventCount;
   for (let at = EventRowWord.sequence; at < batch.events.length; at += EVENT_ROW_WORDS) {
@@ -109,7 +114,10 @@ function assertAscending(
   check(batch, lastHi < TIMESTAMP_HI_END, 'has a timestamp past 2^63');
 }
 
-/** Notes and erasures are whole, and ascend among the events of the fold. */
+/**
+ * Throws unless the batch's transfer notes and erasures are complete, in order, and match its
+ * events.
+ */
 function assertNotes(batch: WriteBatch): void {
   const { notes, events } = batch;
   const first = safeIntegerAt(events, EventRowWord.sequence);
@@ -130,7 +138,10 @@ function assertNotes(batch: WriteBatch): void {
   check(batch, owed === 0, 'has an event without its note');
 }
 
-/** Each transfer is either pending, or resolved and names the row that did it. */
+/**
+ * Throws unless each pending-transfer row is either still pending, or resolved with the timestamp
+ * of the resolving row.
+ */
 function assertPendings(batch: WriteBatch): void {
   const rows = batch.pendings;
   for (let at = 0; at < rows.length; at += PENDING_ROW_WORDS) {
@@ -163,7 +174,7 @@ function check(batch: WriteBatch, holds: boolean, text: string): void {
   }
 }
 
-/** Lists every array of the fold; several may share one buffer. */
+/** Returns every array of the write batch. Several may share one buffer. */
 function arraysOf(batch: WriteBatch): (Uint32Array | Uint16Array)[] {
   const { accounts, balances, transfers, pendings, requested, history, failedIds, slots } = batch;
   const { opened, closed, decisions, channels, seals, events, notes } = batch;
@@ -182,7 +193,7 @@ function arraysOf(batch: WriteBatch): (Uint32Array | Uint16Array)[] {
   return [...arrays, opened, closed, decisions, channels, ...(slots === null ? [] : [slots])];
 }
 
-/** The size of a fold, by which a backlog is limited. */
+/** Returns the size of a write batch in bytes, which is used to limit the write-back backlog. */
 export function writeBackBytes(batch: WriteBatch): number {
   return arraysOf(batch).reduce((bytes, array) => bytes + array.byteLength, 0);
 }

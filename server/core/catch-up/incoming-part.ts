@@ -4,19 +4,19 @@ import type { SnapshotMessage } from '../peers/messages.ts';
 import type { SentState } from './state-text.ts';
 
 /**
- * One part of a copy: rows that never change, or everything that is still missing. Chunks are taken
- * in their order only, and each is checked with all before it.
+ * Receives the chunks of one part of a snapshot: a batch of immutable rows, or the final part with
+ * everything else. Chunks are accepted only in order, and verified by a running CRC.
  */
 export class IncomingPart {
   readonly id: number;
-  /** The request for this part is kept, so that it can be repeated. */
+  /** The request that opened this part, kept for resending. */
   asked: SnapshotMessage | null = null;
   opened: SentState | null = null;
   #expected = 0;
   #added = 0;
   #waiting: SnapshotMessage[] = [];
   #isAdding = false;
-  /** The number of chunks is null until the sender tells it. */
+  /** Total number of chunks, or null until the sender reports it. */
   #total: number | null = null;
   #crc = 0;
 
@@ -24,17 +24,17 @@ export class IncomingPart {
     this.id = id;
   }
 
-  /** The number of the next chunk to come. */
+  /** Sequence number of the next chunk to receive. */
   get expected(): number {
     return this.#expected;
   }
 
-  /** Chunks below this number are in the new books. */
+  /** Number of chunks that have been added to the new books. */
   get added(): number {
     return this.#added;
   }
 
-  /** True once the sender has told how many chunks there are. */
+  /** Whether the sender has reported the total number of chunks. */
   get isAllSent(): boolean {
     return this.#total !== null;
   }
@@ -52,8 +52,8 @@ export class IncomingPart {
   }
 
   /**
-   * A chunk that comes twice, or after a lost one, is ignored; the missing ones are asked for
-   * again.
+   * Verifies and queues a chunk. Duplicates and chunks after a gap are ignored; the missing ones
+   * are requested again later.
    */
   take(message: SnapshotMessage): 'taken' | 'ignored' | 'damaged' {
     if (message.sequence !== this.#expected) return 'ignored';
@@ -67,7 +67,7 @@ export class IncomingPart {
     return 'taken';
   }
 
-  /** The sender says here that all chunks were sent. */
+  /** Handles the sender's `end` message, which has the number of chunks and their CRC. */
   end({ sequence, crc }: SnapshotMessage): 'taken' | 'ignored' | 'damaged' {
     if (sequence !== this.#expected || this.isAllSent) return 'ignored';
     if (crc !== this.#crc) return 'damaged';
@@ -75,7 +75,10 @@ export class IncomingPart {
     return 'taken';
   }
 
-  /** The next chunk for the new books; undefined if none waits, or one is still being added. */
+  /**
+   * Dequeues the next chunk for the new books. Returns undefined if none is queued, or one is still
+   * being added.
+   */
   startAdding(): SnapshotMessage | undefined {
     if (this.#isAdding) return undefined;
     const message = this.#waiting.shift();

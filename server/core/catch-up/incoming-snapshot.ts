@@ -19,19 +19,23 @@ export interface IncomingOptions extends SourceOptions {
 }
 
 /**
- * - interrupted, refused: what has arrived stays for the next copy.
- * - given up: nothing stays.
- * - anew: nothing stays, and the next copy must not begin from the replica's own rows.
+ * How the receipt of a snapshot ended:
+ * - interrupted, refused: the saved parts are kept for the next attempt.
+ * - given up: nothing is kept.
+ * - anew: nothing is kept, and the next attempt must not start from the replica's existing rows.
  */
 export type SnapshotEnd = 'installed' | 'interrupted' | 'refused' | 'given up' | 'anew';
 
 export interface SnapshotPlan {
   readonly unit: ReceivingUnit;
-  /** This is null for a repair: the replica follows the log, but its books are corrupt. */
+  /**
+   * The leader's InstallSnapshot message. Null for a repair, where the replica's log is current but
+   * its books are corrupt.
+   */
   readonly offer: Snapshot | null;
   readonly from: 'own' | 'nothing';
   readonly sources: Sources;
-  /** Gives this copy's share of the server's limit. */
+  /** Returns this snapshot's share of the server's rate limit. */
   bytesPerSecond(): number;
   ended(how: SnapshotEnd, source: ServerId): void;
 }
@@ -39,21 +43,20 @@ export interface SnapshotPlan {
 export interface SnapshotProgress {
   readonly from: ServerId;
   readonly bytesPerSecond: number;
-  /** This is null until it can be estimated. */
+  /** Estimated time to completion, or null if there is no estimate yet. */
   readonly secondsLeft: number | null;
 }
 
 /**
- * A copy goes through these phases:
- *
- * - building: the new books are prepared, with the rows that the replica has already.
- * - yielding: a repair has all parts, and waits until another server leads the unit.
- * - opening: a source was asked for a copy.
- * - copying: chunks come.
- * - keeping: all chunks of a part have come and are made durable; the next part is asked for after
- * that.
- * - finishing: the last cut has come and is checked.
- * - ready: the books are installed once a leader offers a state, or the log of a repair reaches it.
+ * The phases of receiving a snapshot:
+ * - building: the new books are prepared, with the rows that the replica already has.
+ * - yielding: a repair has all intermediate parts, and waits until another server leads the unit.
+ * - opening: a part has been requested from a source.
+ * - copying: chunks are arriving.
+ * - keeping: a complete part is being made durable, before the next is requested.
+ * - finishing: the final part has arrived and is being verified.
+ * - ready: the books are installed once a leader offers a snapshot, or, in a repair, the log
+ *   reaches their index.
  */
 type Phase =
   | 'building'
@@ -66,35 +69,43 @@ type Phase =
   | 'ended';
 
 const NO_BODY = new Uint8Array(0);
-/** A last cut may be this many parts large if the parts never catch up. */
+/**
+ * Maximum size of a snapshot's final part, in ordinary parts, when those don't catch up with new
+ * bookings.
+ */
 const PARTS_AT_ONCE_MAX = 64;
 
-/** One unit's books on their way to this server. */
+/** Receives a snapshot of one unit's books, part by part, and installs it. */
 export class IncomingSnapshot {
   readonly unit: ReceivingUnit;
   readonly #plan: SnapshotPlan;
   readonly #options: IncomingOptions;
   readonly #build: BooksBuild;
   readonly #pace = new Pace();
-  /** These followers have no more parts for this copy. */
+  /** Followers that could not supply a further part, and are not asked again. */
   readonly #passed = new Set<ServerId>();
-  /** These servers have sent the parts that were kept. */
+  /** Servers that supplied the parts saved so far. */
   readonly #givers = new Set<ServerId>();
-  /** The newest offer of a leader. */
+  /** The newest InstallSnapshot message from a leader. Null during a repair. */
   #offer: Snapshot | null;
   #from: ServerId = 0;
   #phase: Phase = 'building';
   #part: IncomingPart;
-  /** The new books have all rows that belong to books at the index of this state. */
+  /**
+   * Summary of the rows that the new books already have. A source's books must be at its index or
+   * later.
+   */
   #has: BooksState | null = null;
-  /** The last part left so many rows out. */
+  /** Number of the source's rows that were still missing after the last part. */
   #lacking = Number.POSITIVE_INFINITY;
-  /** True if all missing rows come next, in one cut. */
+  /** Whether all missing rows are requested next, in one final part. */
   #takesAll = false;
-  /** Something last arrived, or was done, at this time. */
+  /** Time of the last progress, for the silence timeout. */
   #progressMs: number;
   #askedMs: number;
-  /** The first part began at this time, when the new books had this size. */
+  /**
+   * Time at which the first part began, and the new books' size then. Used to estimate progress.
+   */
   #start: { readonly ms: number; readonly bytes: number } | null = null;
   #receivedBytes = 0;
   #sourceBytes = 0;
@@ -113,7 +124,7 @@ export class IncomingSnapshot {
     this.#build.open((error, has) => this.#kept(error, has));
   }
 
-  /** True once nothing more has to come. */
+  /** Whether the whole snapshot has arrived. */
   get isWhole(): boolean {
     return this.#phase === 'finishing' || this.#phase === 'ready';
   }
@@ -122,13 +133,19 @@ export class IncomingSnapshot {
     return this.#givers.size > 0;
   }
 
-  /** True while a repair needs another server to lead the unit, because this one's machine must pause. */
+  /**
+   * Whether a repair needs another server to lead the unit, because the local state machine must
+   * pause for the final part.
+   */
   get mustFollow(): boolean {
     if (this.#offer !== null) return false;
     return this.#phase === 'yielding' ? this.unit.leads : this.#part.opened?.parts === false;
   }
 
-  /** The time left is that which the new books need to grow to the size of the source's. */
+  /**
+   * The transfer's source and speed. The time left is extrapolated from how fast the new books grow
+   * towards the source's size.
+   */
   get progress(): SnapshotProgress {
     const { bytes } = this.#build;
     const seconds = (this.#options.nowMs() - (this.#start?.ms ?? 0)) / 1_000;
@@ -147,7 +164,7 @@ export class IncomingSnapshot {
     if (offer.term > (this.#offer?.term ?? 0)) this.#offer = offer;
     if (this.#phase === 'ready') this.#install();
     else if (this.#isAsking && this.#from === former && this.#leader !== former) {
-      // A former leader can finish a part.
+      // A deposed leader can still finish an intermediate part.
       if (this.#part.opened?.parts === true && this.#options.isInTouch(former)) return;
       this.end('interrupted', `server ${offer.from} leads now`);
     }
@@ -169,7 +186,7 @@ export class IncomingSnapshot {
     const isHeard = this.#options.isInTouch(this.#from);
     const isSilent =
       nowMs - this.#progressMs > (isHeard ? SNAPSHOT_SILENCE_MS_MAX : SNAPSHOT_REFUSED_MS);
-    // Another leader may have sent the entries meanwhile.
+    // Another leader may have sent the missing log entries meanwhile.
     if (this.#offer !== null && opened !== null && this.unit.commit >= opened.state.index)
       this.end('given up', 'the replica has caught up from the log meanwhile');
     else if (this.#phase === 'yielding') {
@@ -195,7 +212,7 @@ export class IncomingSnapshot {
     this.#plan.ended(how, this.#from);
   }
 
-  /** Call this when the process ends in an orderly way. */
+  /** Pauses the build, keeping its saved parts. Call it on an orderly shutdown. */
   stop(): void {
     this.#build.pause();
   }
@@ -208,12 +225,15 @@ export class IncomingSnapshot {
     return this.#phase === 'opening' || this.#phase === 'copying';
   }
 
-  /** True if the copy waits for a peer. Work on the new books may take as long as it needs. */
+  /**
+   * Whether the transfer waits for a peer, so that the silence timeout applies. Local work on the
+   * new books has no timeout.
+   */
   get #isWaiting(): boolean {
     return this.#phase === 'ready' || (this.#isAsking && this.#part.isIdle);
   }
 
-  /** All that has come is durable in the new books, so the next part can be asked for. */
+  /** Requests the next part once everything received so far is durable, or fails on `error`. */
   #kept(error: Error | null, has: BooksState | null): void {
     this.#has = has;
     if (error === null) this.#ask();
@@ -222,8 +242,9 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Parts may come from any replica. The last cut is the leader's: a follower may have a state that
-   * a deposed leader has never seen, and that leader would then count on entries that it lacks.
+   * Chooses a source and requests the next part. Intermediate parts may come from any replica, but
+   * the final part must come from the leader: a follower may have a state that a deposed leader has
+   * never seen, and that leader would then count on entries that it doesn't have.
    */
   #ask(): void {
     const [offer, leader] = [this.#offer, this.#leader];
@@ -236,10 +257,10 @@ export class IncomingSnapshot {
     this.#askedMs = this.#progressMs;
     this.#phase = this.#from === 0 ? 'yielding' : 'opening';
     if (this.#from === 0) return;
-    // Repaired books take the place of the machine's, so they must not be behind it.
+    // Repaired books replace the state machine's state, so they must not be behind it.
     const applied = this.unit.pauseApplying(offer === null && this.#from === leader);
     const index = Math.max(this.#has!.index, this.#from === leader ? applied : 0);
-    // A repair is in no hurry, and makes its own indexes, in case it is these that are wrong.
+    // A repair is not urgent, and builds its own indexes, in case the indexes are what is wrong.
     const form = offer === null && this.#has!.lacksRuns !== true ? 'blocks' : 'runs';
     const body = encodeState({ state: { ...this.#has!, index }, parts: !this.#takesAll, form });
     this.#part.asked = this.#send(SnapshotKind.open, 0, body);
@@ -285,13 +306,16 @@ export class IncomingSnapshot {
     const least = opened?.parts === true ? this.unit.commit + 1 : offer?.index;
     if (state?.unit !== this.unit.unit || (offer !== null && state.index < least!))
       return 'the leader sent a different state than it offered';
-    // Books lag behind their log, so a new leader's books may have these rows a little later.
+    // Books lag behind their log, so a new leader's books may get these rows a little later.
     return state.index < this.#has!.index
       ? "the leader's books are behind this replica's rows"
       : null;
   }
 
-  /** Indexing a row takes several times as long as copying it with its index. */
+  /**
+   * Whether to discard the replica's existing rows and copy everything, because it has fewer than
+   * half. Indexing a row takes several times as long as copying it with its index.
+   */
   #isBetterAnew({ state, parts }: SentState): boolean {
     const { transferCount, lacksRuns } = this.#has!;
     const isOwn = this.#plan.from === 'own' && this.#start === null && lacksRuns !== true;
@@ -308,8 +332,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Chunks go into the new books one after the other. Each one that is added lets the source send
-   * more.
+   * Adds the queued chunks to the new books, one at a time and within the rate limit. Each is then
+   * acknowledged, which opens the source's send window.
    */
   #add(): void {
     const part = this.#part;
@@ -364,8 +388,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * If as many rows are booked as each part brings, the parts would never catch up. Then all
-   * missing rows come in one cut, as long as that takes no longer than a cut may.
+   * Decides after a part whether to request all remaining rows at once. That is needed if rows are
+   * booked as fast as parts arrive, and allowed if at most PARTS_AT_ONCE_MAX parts remain.
    */
   #planNextCut(has: BooksState, state: BooksState): void {
     const lacking = rowsOf(state) - rowsOf(has);
@@ -381,8 +405,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Installs the books once the consensus core would take them. If its term has changed, that waits
-   * for the next offer.
+   * Installs the finished books if Raft would accept them as a snapshot. If the term has changed,
+   * installation waits for the leader's next offer.
    */
   #install(): void {
     const [offer, { unit }] = [this.#offer, this];
@@ -398,15 +422,18 @@ export class IncomingSnapshot {
     this.#plan.ended('installed', this.#from);
   }
 
-  /** The new books can't be made, or their rows are not the source's, so nothing of them is of use. */
+  /**
+   * Discards the new books because they can't be built or don't match the source, and counts a
+   * failure against the sources.
+   */
   #failed(error: Error): void {
-    // A row that a part has left out shows only in the sums at the end.
+    // A row missing from any part shows only in the final checksums, so all sources are suspect.
     for (const source of this.hasKeptPart ? this.#givers : [this.#from])
       this.#plan.sources.failed(source);
     this.end('anew', error.message);
   }
 
-  /** Tells the source how many chunks were added, so that it may send as many again. */
+  /** Reports to the source how many chunks have been added, which advances its send window. */
   #acknowledge(): void {
     this.#send(SnapshotKind.next, this.#part.added);
     this.#askedMs = this.#options.nowMs();
@@ -418,7 +445,7 @@ export class IncomingSnapshot {
     if (this.#phase === 'opening') this.#options.send(this.#from, part.asked!);
     else if (this.#phase !== 'copying' || part.isAllSent) return;
     else if (!part.hasWaiting) this.#send(SnapshotKind.again, part.expected);
-    // Without a word the source would give up while a slow disk takes the chunks.
+    // Keepalive: the source would otherwise time out while a slow disk stores the chunks.
     else this.#acknowledge();
   }
 

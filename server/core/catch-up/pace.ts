@@ -1,8 +1,11 @@
 import { SNAPSHOT_BURST_MS } from '../limits.ts';
 
-/** Keeps one copy to its share of the server's limit of bytes a second. */
+/**
+ * Rate limiter (a token bucket) that keeps one snapshot transfer within its share of the server's
+ * bandwidth limit.
+ */
 export class Pace {
-  /** All bytes so far are paid for at this time. */
+  /** Time at which the bytes spent so far will have been earned at the allowed rate. */
   #paidMs = Number.NEGATIVE_INFINITY;
 
   allows(nowMs: number): boolean {

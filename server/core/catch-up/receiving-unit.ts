@@ -2,38 +2,46 @@ import type { ServerId, Snapshot } from '../../../consensus/types.ts';
 import type { Books } from '../books/books.ts';
 import type { BooksBuild } from '../books/snapshot.ts';
 
-/** A replica that lags too far for the log, or whose books are corrupt, as a copy needs it. */
+/**
+ * The interface of a replica that receives a snapshot, because it lags behind the leader's log or
+ * its books are corrupt.
+ */
 export interface ReceivingUnit {
   readonly unit: number;
   readonly books: Books;
-  /** The highest index known to be committed. A state at or below it is of no use. */
+  /** The highest index known to be committed. A snapshot at or below it is of no use. */
   readonly commit: number;
   /** The last index of the unit's log. */
   readonly lastLogIndex: number;
   /**
-   * True while the unit's consensus core has taken a state that is not yet in force or not yet
-   * durable, or while corrupt books are being replaced.
+   * Whether Raft has accepted a snapshot that is not yet active and durable, or corrupt books are
+   * being replaced.
    */
   readonly isInstalling: boolean;
   readonly leads: boolean;
-  /** The leader is 0 unless it is known to be another server. */
+  /**
+   * The unit's leader and voters, as possible sources of a snapshot. `leader` is 0 if it is unknown
+   * or this server.
+   */
   readonly others: { readonly leader: ServerId; readonly voters: readonly ServerId[] };
-  /** True if the consensus core would take this state in place of its own. */
+  /** Whether Raft would accept this snapshot in place of the replica's state. */
   wantsState(message: Snapshot): boolean;
-  /** False if these rules are newer than this release; its process then ends. */
+  /** Whether this release supports the cluster version. If not, the process is ended. */
   knowsRules(ruleVersion: number): boolean;
   /**
-   * Gives the message to the consensus core, either because it changes nothing, or because its
-   * books are installed.
+   * Passes an InstallSnapshot message to Raft without books, for a snapshot that Raft won't accept
+   * anyway.
    */
   step(message: Snapshot): void;
-  /** Works as `step`, with finished books that the unit is to install. */
+  /** Passes an InstallSnapshot message to Raft, together with the finished books to install. */
   install(message: Snapshot, build: BooksBuild): void;
-  /** Stops or resumes applying entries, and gives the index of the last one. A leader goes on. */
+  /**
+   * Pauses or resumes applying entries, and returns the last applied index. A leader doesn't pause.
+   */
   pauseApplying(isPaused: boolean): number;
   /**
-   * Replaces the books of a paused replica by those of a committed index, without consensus. The
-   * result is false if the log does not reach that far yet, or the replica has applied more.
+   * Replaces a paused replica's books with a snapshot at a committed index, without involving Raft.
+   * Returns false if the log doesn't reach that index yet, or the replica has applied beyond it.
    */
   replaceBooks(index: number, build: BooksBuild): boolean;
 }

@@ -16,57 +16,67 @@ import type { ReceivingUnit } from './receiving-unit.ts';
 import { Sources } from './sources.ts';
 
 export interface ReceiverOptions extends IncomingOptions {
-  /** While the disk is full, what is left must stay for the log. */
+  /**
+   * Whether the disk is full. No snapshot is received then, because the log needs the remaining
+   * space.
+   */
   readonly isDiskFull: () => boolean;
-  /** So much of the disk is free beyond its reserve. */
+  /** Returns the free disk space beyond the reserve. */
   spareBytes(): number;
-  /** All copies together take no more than this. */
+  /** Rate limit for all incoming snapshots together. */
   readonly bytesPerSecond: number;
 }
 
-/** What the receiver knows of one replica, from one copy to the next. */
+/** Per-replica state that the receiver keeps between attempts to fetch a snapshot. */
 interface Receiving {
   readonly sources: Sources;
-  /** The replica's own rows are of no use. */
+  /** Whether the next attempt must start empty, instead of from the replica's existing rows. */
   isFromNothing: boolean;
-  /** The replica stood here when its copy broke off. */
+  /**
+   * The replica's last log index and `erasedIndex` when its snapshot was interrupted. Null if no
+   * partial snapshot is waiting.
+   */
   interrupted: { readonly last: number; readonly erased: number } | null;
-  /** Leaders that refused a copy are not asked for another before this time. */
+  /** For each leader that has refused a snapshot, the time before which it is not asked again. */
   readonly refusedUntilMs: Map<ServerId, number>;
-  /** No repair begins before this time, and the pause after the next one is so long. */
+  /** Earliest time of the next attempt to repair corrupt books. */
   repairDueMs: number;
+  /** The backoff to apply if the next repair fails. */
   repairPauseMs: number;
 }
 
 /**
- * Decides which books this server copies: those of units whose leader's log starts too late for
- * them, and those that are corrupt. Offers that it has no place for come again. Consensus hears of a
- * state only when its books are whole, checked and durable. A copy that breaks off goes on from its
- * last part, even from another source or after a restart.
+ * Fetches snapshots for this server's replicas that lag behind the start of their leader's log, or
+ * have corrupt books. Offers beyond its capacity are ignored, because leaders repeat them. Raft
+ * sees a snapshot only once it is complete, verified and durable. An interrupted transfer resumes
+ * from its last part, even from another source or after a restart.
  */
 export class SnapshotReceiver {
   readonly #options: ReceiverOptions;
   readonly #units = new Map<ReceivingUnit, Receiving>();
-  /** The map is by unit. */
+  /** The transfers in progress, by unit. */
   readonly #copies = new Map<number, IncomingSnapshot>();
 
   constructor(options: ReceiverOptions) {
     this.#options = options;
   }
 
-  /** Call this for each replica that is opened. */
+  /** Registers a replica that has been opened. */
   opened(unit: ReceivingUnit): void {
     const interrupted = unit.books.hasBuild ? positionOf(unit) : null;
     this.#units.set(unit, { ...this.#fresh(), interrupted });
   }
 
-  /** What is built so far goes with the replica's books. */
+  /**
+   * Unregisters a replica that is being deleted, and interrupts its transfer. A partial snapshot is
+   * deleted with the replica's books.
+   */
   forget(unit: ReceivingUnit): void {
     this.#copies.get(unit.unit)?.end('interrupted', 'the unit was moved off this server');
     this.#units.delete(unit);
   }
 
-  /** The result is null unless the unit's books are being copied. */
+  /** Returns the progress of the unit's incoming snapshot, or null if there is none. */
   progressOf(unit: number): SnapshotProgress | null {
     return this.#copies.get(unit)?.progress ?? null;
   }
@@ -79,10 +89,13 @@ export class SnapshotReceiver {
     return this.#copies.has(unit);
   }
 
-  /** A leader says that what this replica lacks is only in its books. */
+  /**
+   * Handles a leader's InstallSnapshot message, which carries no data but tells the replica to
+   * fetch a snapshot.
+   */
   offered(unit: ReceivingUnit, offer: Snapshot): void {
-    // The consensus core would take a newer state at once, though nobody has its books. The offer
-    // comes again if it is still needed.
+    // During an installation Raft would accept a newer snapshot at once, although its books are not
+    // here. The leader repeats the offer if it is still needed.
     if (unit.isInstalling) return;
     if (!unit.wantsState(offer)) {
       unit.step(offer);
@@ -99,8 +112,8 @@ export class SnapshotReceiver {
   tick(): void {
     const isDiskFull = this.#options.isDiskFull();
     for (const copy of this.#copies.values()) {
-      // If a copy went on it would fill the disk to the last byte, and the next write to the log would
-      // end the process. A whole one replaces the books in force, and so frees space by itself.
+      // Continuing would fill the disk completely, and the next log write would end the process. A
+      // complete snapshot may go on, because it replaces the current books and so frees space.
       if (isDiskFull && !copy.isWhole) copy.end('given up', 'the disk is full');
       else copy.tick();
     }
@@ -113,7 +126,7 @@ export class SnapshotReceiver {
     }
   }
 
-  /** Call this when the process ends in an orderly way. */
+  /** Pauses all transfers, keeping their saved parts. Call it on an orderly shutdown. */
   stop(): void {
     for (const copy of this.#copies.values()) copy.stop();
     this.#copies.clear();
@@ -150,7 +163,10 @@ export class SnapshotReceiver {
     copies.set(unit.unit, new IncomingSnapshot(plan, this.#options));
   }
 
-  /** New books are built beside the old ones. A replica that is stuck without them tries in any case. */
+  /**
+   * Whether the disk has space to build new books beside the old ones. If no other transfer is
+   * running, a lagging replica or a resumed repair may try in any case.
+   */
   #fits(unit: ReceivingUnit, offer: Snapshot | null): boolean {
     if (this.#copies.size === 0 && (offer !== null || unit.books.hasBuild)) return true;
     const others = [...this.#copies.values()].map((copy) => copy.unit);
@@ -169,16 +185,16 @@ export class SnapshotReceiver {
     if (how === 'refused') receiving.refusedUntilMs.set(source, nowMs + SNAPSHOT_REFUSED_MS);
     if (isKept) receiving.interrupted = positionOf(unit);
     if (unit.books.corruption === null) return;
-    // Two servers that wait for each other to lead must not try again together.
+    // Jitter: two servers that each wait for the other to lead must not retry together.
     const pauseMs = receiving.repairPauseMs;
     receiving.repairDueMs = nowMs + pauseMs * (1 + this.#options.random() / 2 ** 32);
     if (isKept && hasKeptPart) return;
     receiving.repairPauseMs = Math.min(2 * pauseMs, REPAIR_AGAIN_MS_MAX);
-    // A repair that is stuck must not keep notes that were erased meanwhile.
+    // A stuck repair must not keep transfer notes that were erased meanwhile.
     if (isKept && pauseMs >= REPAIR_STUCK_MS) this.#drop(unit, receiving);
   }
 
-  /** Deletes what is left of a copy that has broken off. */
+  /** Deletes the partial books of an interrupted snapshot. */
   #drop(unit: ReceivingUnit, receiving: Receiving): void {
     receiving.interrupted = null;
     unit.books.build('own').abandon();
@@ -190,8 +206,9 @@ function positionOf({ lastLogIndex, books }: ReceivingUnit): Receiving['interrup
 }
 
 /**
- * A copy that broke off is not needed any more once the replica's log grows again, unless it is a
- * repair, and it takes as much space as the books. It may also have a note that was erased since.
+ * Whether an interrupted snapshot should be deleted: the replica's log is growing again and its
+ * books are intact, so it only wastes space; or it may contain a transfer note that has since been
+ * erased.
  */
 function isUnneeded({ lastLogIndex, books }: ReceivingUnit, { interrupted }: Receiving): boolean {
   const { last, erased } = interrupted!;

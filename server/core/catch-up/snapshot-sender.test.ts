@@ -25,7 +25,7 @@ const STATE: BooksState = {
   slots: null,
 };
 
-it('keeps the log from the copied index on, until the copier had time to go on from there', () => {
+it("keeps the log from the snapshot's index on, until the receiver has had time to continue from there", () => {
   const reading: BooksReading = {
     open: (done) => done(null, { state: STATE, isPart: false }),
     next: (done) => done(null, null),

@@ -21,22 +21,28 @@ import { asciiBytes, decodeState, encodeState, type SentState } from './state-te
 
 export interface SendingUnit {
   readonly books: Books;
-  /** Only the unit's leader gives the last cut of a copy. It keeps its log for the receiver. */
+  /**
+   * Whether this server leads the unit. Only the leader sends a snapshot's final part, and it keeps
+   * the following log entries for the receiver.
+   */
   readonly leads: boolean;
   readonly isInstalling: boolean;
 }
 
 export interface SenderOptions {
-  /** The result is undefined if this server has no books of the unit that it may send. */
+  /**
+   * Returns the local replica of the unit, or undefined if there is none that may be a snapshot's
+   * source.
+   */
   unit(unit: number): SendingUnit | undefined;
   send(to: ServerId, message: SnapshotMessage): void;
   readonly nowMs: () => number;
-  /** Call this when there is something new to send. */
+  /** Asks the host for an event-loop iteration, because there are new messages to send. */
   wake(): void;
   readonly log: LogLine;
-  /** A part has this many rows (SNAPSHOT_PART_ROWS). */
+  /** Number of immutable rows in one part of a snapshot (SNAPSHOT_PART_ROWS). */
   readonly partRows: number;
-  /** All copies together get no more than this. */
+  /** Rate limit for all outgoing snapshots together. */
   readonly bytesPerSecond: number;
 }
 
@@ -47,25 +53,25 @@ interface OutgoingSnapshot {
   readonly books: Books;
   readonly reading: BooksReading;
   readonly pace: Pace;
-  /** The copy is given up at this time, however far it is. */
+  /** Deadline at which the transfer is aborted, whatever its progress. Usually infinite. */
   endMs: number;
   holdsRuns: boolean;
   heardMs: number;
   opened: SnapshotMessage | null;
   /**
-   * The receiver needs the entries after this index once it has the books; null while that is
-   * unknown, or if it needs none.
+   * The log index after which entries are kept for the receiver. Null until the final part is
+   * opened.
    */
   pinned: number | null;
-  /** True while a chunk is being read. */
+  /** Whether a chunk is being read. */
   busy: boolean;
   /**
-   * Chunks, and perhaps the end, that were sent and are not known to have arrived. The oldest has
-   * number `first`.
+   * The send window: unacknowledged chunks, and perhaps the `end` message. The oldest has the
+   * sequence number `first`.
    */
   sent: SnapshotMessage[];
   first: number;
-  /** The CRC covers all chunks read so far. */
+  /** Running CRC-32 of all chunks read so far. */
   crc: number;
   ended: boolean;
 }
@@ -75,16 +81,17 @@ const NO_BOOKS = 'this server has no sound books of the unit';
 const NO_LEADER = 'this server does not lead the unit';
 
 /**
- * Sends books to replicas that lag too far for the log, or whose own are corrupt. There is one copy
- * of a unit at a time, and a window of chunks at a time, so that everything else goes on.
+ * Sends snapshots to replicas that lag behind the start of the log, or have corrupt books. It sends
+ * one snapshot per unit at a time, with a sliding window of chunks, so that other traffic is not
+ * blocked.
  */
 export class SnapshotSender {
   readonly #options: SenderOptions;
-  /** The map is by unit. */
+  /** The transfers in progress, by unit. */
   readonly #copies = new Map<number, OutgoingSnapshot>();
   /**
-   * The logs of units whose books were just copied keep the entries after `index` until `untilMs`,
-   * because the receiver goes on from there.
+   * For units whose snapshot was just sent: the log keeps the entries after `index` until
+   * `untilMs`, because the receiver continues from there.
    */
   readonly #pins = new Map<number, { readonly index: number; readonly untilMs: number }>();
 
@@ -92,7 +99,9 @@ export class SnapshotSender {
     this.#options = options;
   }
 
-  /** The log must keep all entries after this index; null if nothing is kept for a copy. */
+  /**
+   * Returns the index after which the log must keep all entries for a snapshot's receiver, or null.
+   */
   pinnedAt(unit: number): number | null {
     const copied = this.#copies.get(unit)?.pinned ?? null;
     const pin = this.#pins.get(unit);
@@ -121,7 +130,10 @@ export class SnapshotSender {
     }
   }
 
-  /** Gives up copies that nobody asks for any more, or that this server may no longer send. */
+  /**
+   * Aborts transfers that have timed out or that this server may no longer send, and resumes
+   * throttled ones.
+   */
   tick(): void {
     const nowMs = this.#options.nowMs();
     for (const copy of this.#copies.values()) {
@@ -133,13 +145,15 @@ export class SnapshotSender {
     }
   }
 
-  /** Call this before the unit's books are closed or replaced. */
+  /**
+   * Aborts the unit's outgoing snapshot. Call it before the unit's books are closed or replaced.
+   */
   forget(unit: number): void {
     const copy = this.#copies.get(unit);
     if (copy !== undefined) this.#end(copy, NO_BOOKS);
   }
 
-  /** Call this when the process ends. */
+  /** Closes all snapshot readers. Call it on shutdown. */
   stop(): void {
     for (const { reading } of this.#copies.values()) reading.close();
     this.#copies.clear();
@@ -159,13 +173,14 @@ export class SnapshotSender {
       refuse('another snapshot transfer is under way');
     else if (source.books.index() >= (have?.state.index ?? 0))
       this.#begin(source.books, from, message, have);
-    // A leader's books are about to have these rows too, and the question comes again.
+    // A leader stays silent instead: its books will soon have these rows, and the receiver retries.
     else if (!source.leads) refuse(NO_LEADER);
   }
 
   #begin(books: Books, to: ServerId, asked: SnapshotMessage, have: SentState | null): void {
     const { state = null, parts = false, form: wanted = 'rows' } = have ?? {};
-    // A receiver notices any corrupt row, but an index that is merely wrong only after it has voted.
+    // Corrupt books don't send their indexes. A receiver detects any corrupt row, but would notice
+    // a well-formed wrong index only after it has voted.
     const form = wanted === 'runs' && books.corruption !== null ? 'blocks' : wanted;
     const copy: OutgoingSnapshot = {
       unit: asked.unit,
@@ -194,7 +209,7 @@ export class SnapshotSender {
         this.#options.wake();
       });
     };
-    // It is not known yet which runs the reading will find, so all are held until then.
+    // It is not yet known which sorted runs the reader will find, so all are pinned until then.
     if (copy.holdsRuns) books.holdRuns(Number.POSITIVE_INFINITY, open);
     else open();
   }
@@ -219,7 +234,7 @@ export class SnapshotSender {
     return this.#copies.get(copy.unit) === copy;
   }
 
-  /** Chunks below `sequence` have arrived. */
+  /** Removes the chunks below `sequence` from the send window. */
   #acknowledged(copy: OutgoingSnapshot, sequence: number): void {
     const count = Math.min(sequence - copy.first, copy.sent.length);
     if (count <= 0) return;
@@ -305,7 +320,7 @@ function refusalOf(copy: Named, reason: string): SnapshotMessage {
   return messageOf(copy, { kind: SnapshotKind.refused, body: asciiBytes(reason) });
 }
 
-/** True for the messages of a copy that go to the sender of the books. */
+/** Whether messages of this SnapshotKind go from a snapshot's receiver to its sender. */
 export function isForSender(kind: number): boolean {
   return (
     kind === SnapshotKind.open ||

@@ -1,13 +1,13 @@
 import type { ServerId } from '../../../consensus/types.ts';
 
 export interface SourceOptions {
-  /** True for a server in this one's city. */
+  /** Whether the server is in the same city as this one. */
   readonly isNear: (server: ServerId) => boolean;
-  /** False for this server itself. */
+  /** Whether the server is reachable. False for this server itself. */
   readonly isInTouch: (server: ServerId) => boolean;
 }
 
-/** Chooses whom one replica asks for the parts of a copy. */
+/** Chooses the server from which a replica fetches the next part of a snapshot. */
 export class Sources {
   readonly #options: SourceOptions;
   readonly #failures = new Map<ServerId, number>();
@@ -16,12 +16,18 @@ export class Sources {
     this.#options = options;
   }
 
-  /** The server has broken off, or what it sent did not add up. Others are preferred from now on. */
+  /**
+   * Records that a server broke off a transfer or sent bad data, so that other servers are
+   * preferred.
+   */
   failed(server: ServerId): void {
     this.#failures.set(server, (this.#failures.get(server) ?? 0) + 1);
   }
 
-  /** The line between cities is spared first, and then the leader. Gives 0 if there is nobody to ask. */
+  /**
+   * Returns the best source, or 0 if there is none. It prefers, in this order: fewer failures, the
+   * same city, and a follower over the leader.
+   */
   choose(leader: ServerId, followers: readonly ServerId[]): ServerId {
     const { isNear, isInTouch } = this.#options;
     const cost = (server: ServerId): number =>

@@ -11,15 +11,14 @@ const REPLACE =
 const LOG_LOST = 'log_lost';
 
 /**
- * Brings a unit's log in line with its books. Entries are applied only once they are durable here,
- * so books are ahead of their log in just two cases.
- *
- * - Copied books were being installed, as the log says, and a crash left the old log under them.
- * - Rot has taken entries of the log.
- *
- * The log then goes on from the books, and if the books cover all lost entries, nothing is lost.
- * Any other log behind its books was put back from an older copy, and does not know what this
- * server has promised since.
+ * Reconciles a unit's log with its books at startup, and throws if they can't belong together.
+ * Entries are applied only once they are locally durable, so books may be ahead of their log in
+ * just two cases:
+ * - a snapshot that the log had announced was being installed, and a crash left the old log;
+ * - corruption has destroyed log entries.
+ * The log then restarts from the books' index, and nothing is lost if the books cover all missing
+ * entries. Any other log that is behind its books was restored from an older copy, and may have
+ * forgotten votes and acknowledgements.
  */
 export function startLog(log: Log, { unit, index, term, membership }: BooksImage): void {
   if (log.wasEmpty && index > 0) {
@@ -30,7 +29,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     );
   }
   const stored = log.unit(unit);
-  // Rot can bring back the entries of a deleted copy, under the books of the copy that came later.
+  // Corruption can resurrect the entries of a deleted replica, under the books of its successor.
   if (index < stored.firstIndex() - 1 && stored.recovering) log.empty(unit);
   if (index < stored.firstIndex() - 1) {
     throw new EvenkeelError(
@@ -40,12 +39,13 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     );
   }
   if (index <= stored.lastIndex() && stored.term(index) === term) {
-    // The announced state never came into force. It is copied again if it is still needed.
+    // The announced snapshot was never activated. It is fetched again if it is still needed.
     if (stored.installing.index > 0) log.setInstalling(unit, { index: 0, term: 0 });
     return;
   }
   const { held, installing } = stored;
-  // Entries of a flush that looks torn were applied, so it was durable.
+  // The books have applied entries of the flush that looks torn, so it was durable, and is in fact
+  // corrupt.
   if (held !== null && index <= held.index && index !== installing.index) log.confirmLoss(unit);
   if (!mayBeAhead(stored, index, term)) {
     throw new EvenkeelError(
@@ -64,15 +64,19 @@ export function isBooksBehind(error: unknown): error is EvenkeelError {
   return error instanceof EvenkeelError && error.code === 'books_behind';
 }
 
-/** Does `startLog` for books that are of no use. The log has all that this server has promised. */
+/**
+ * Does the startup check of `startLog` for a unit whose books are unusable, so that it runs on its
+ * log alone. Rethrows `cause` if there is no log either.
+ */
 export function startLogAlone(log: Log, unit: number, cause: Error): void {
   if (log.wasEmpty) throw cause;
   if (log.unit(unit).installing.index > 0) log.setInstalling(unit, { index: 0, term: 0 });
 }
 
 /**
- * The disk has lost entries that it called synced. This shows at the first message of a leader that
- * had counted on them.
+ * Returns the fatal error for a disk that has lost entries which it had reported as synced. The
+ * loss shows when a leader's heartbeat commits entries that this server acknowledged but no longer
+ * has.
  */
 export function logForgot(
   unit: number,
@@ -91,7 +95,11 @@ export function isLogLost(error: unknown): boolean {
   return error instanceof EvenkeelError && error.code === LOG_LOST;
 }
 
-/** Damage takes entries but never the term, which is at least that of any entry ever applied. */
+/**
+ * Whether books at `index` and `term` may legitimately be ahead of their log: after an announced
+ * snapshot, or after corruption. Corruption loses entries but never the current term, which is at
+ * least that of any applied entry.
+ */
 function mayBeAhead(stored: UnitLog, index: number, term: number): boolean {
   const { installing, recovering } = stored;
   if (installing.index === index && installing.term === term) return true;

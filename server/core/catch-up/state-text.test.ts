@@ -24,7 +24,7 @@ const STATE: BooksState = {
   slots: Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => 65_535 - slot),
 };
 
-test('a state comes back as it was', () => {
+test('a state survives encoding and decoding', () => {
   for (const state of [STATE, { ...STATE, membership: null, slots: null }]) {
     for (const parts of [false, true]) {
       expect(decodeState(encodeState({ state, parts }))).toEqual({ state, parts });
@@ -32,7 +32,7 @@ test('a state comes back as it was', () => {
   }
 });
 
-test('what is no state is told from one, whatever the sender', () => {
+test('an invalid state is rejected, whatever the sender', () => {
   const sound = JSON.parse(asciiText(encodeState({ state: STATE, parts: false }))) as Record<
     string,
     unknown

@@ -19,18 +19,27 @@ const COUNTS = [
   'burntSum',
 ] as const;
 
-/** The state of some books, as one server sends it to another. */
+/**
+ * The body of the request that opens a part of a snapshot, and of its response: the sender's
+ * summary of its books, and options.
+ */
 export interface SentState {
   readonly state: BooksState;
-  /** In a question this says that the receiver takes rows in parts; in an answer, that this is one. */
+  /**
+   * In a request: whether the receiver accepts intermediate parts. In a response: whether this is
+   * one.
+   */
   readonly parts: boolean;
-  /** A question says what the receiver takes. */
+  /** Only in a request: the snapshot format that the receiver wants. */
   readonly form?: SnapshotForm | undefined;
-  /** An answer gives the size of the source's books. */
+  /** Only in a response: the size of the source's books. */
   readonly bytes?: number | undefined;
 }
 
-/** The state is sent as ASCII bytes of JSON, which people can read; it is sent only once a part. */
+/**
+ * Encodes the message as ASCII JSON. It is sent only once per part of a snapshot, so readability
+ * matters more than size.
+ */
 export function encodeState({ state, ...more }: SentState): Uint8Array {
   const text = JSON.stringify({
     ...state,
@@ -44,7 +53,7 @@ export function encodeState({ state, ...more }: SentState): Uint8Array {
   return asciiBytes(text);
 }
 
-/** The result is null if these are not the bytes of a state. */
+/** Reverses `encodeState`. Returns null if the bytes are invalid. */
 export function decodeState(bytes: Uint8Array): SentState | null {
   let parsed: unknown;
   try {

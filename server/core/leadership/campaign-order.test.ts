@@ -53,7 +53,7 @@ describe('the death of a leader', () => {
     expect(campaignsAfterMs(3, [2])).toBe(CAMPAIGN_REMOTE_MS);
   });
 
-  it('makes the unit’s own server campaign first where both of the city live', () => {
+  it('makes the unit’s preferred server campaign first if both servers of the city are alive', () => {
     expect(campaignsAfterMs(2, [3])).toBe(0);
     expect(campaignsAfterMs(1, [3])).toBe(CAMPAIGN_STEP_MS);
   });
@@ -62,7 +62,7 @@ describe('the death of a leader', () => {
     expect(campaignsAfterMs(1, [2, 3])).toBe(0);
   });
 
-  it('nor for one that follows without a vote, which does not campaign itself', () => {
+  it('nor for a learner, which does not campaign itself', () => {
     const campaigns = (self: number) => campaignsAfterMs(self, [3], () => 0, [1, 3]);
     expect([campaigns(1), campaigns(2)]).toEqual([0, null]);
   });

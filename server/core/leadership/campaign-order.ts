@@ -5,16 +5,19 @@ import type { Group } from '../replication/group.ts';
 import { isRemote, preferredLeader, type Topology } from '../topology.ts';
 
 /**
- * Decides who campaigns when a leader's process is known to be dead: the first in line at once, the
- * next ones only if that one has not won by then. Two campaigns at once would split the votes and
- * cost a whole election timeout.
+ * Staggers the elections after a leader's process is known to have died: the first voter in order
+ * campaigns at once, and each further one only if there is still no leader. Simultaneous campaigns
+ * would split the vote, and cost a whole election timeout.
  */
 export class CampaignOrder {
-  /** The waiting campaigns keep the order of the groups. */
+  /** Scheduled campaigns, in the order of the groups. */
   #waiting: { readonly group: Group; readonly dueMs: number }[] = [];
   #down: readonly ServerId[] = [];
 
-  /** Call this before the groups forget the leader that went down. */
+  /**
+   * Schedules this server's campaigns in the groups that `down` led. Call it before the groups
+   * forget that leader.
+   */
   serverDown(
     nowMs: number,
     self: ServerId,
@@ -24,7 +27,7 @@ export class CampaignOrder {
   ): void {
     this.#down = [...this.#down.filter((id) => id !== down), down];
     for (const group of groups) {
-      // A learner doesn't campaign, so nobody waits for one.
+      // Learners don't campaign, so they get no position in the order.
       const able = votersOf(group.raft.membership).filter((id) => !this.#down.includes(id));
       if (group.leader !== down || !able.includes(self)) continue;
       const waitMs = waitOf(self, group.unit, topology, able);
@@ -40,7 +43,10 @@ export class CampaignOrder {
     return this.#waiting.length > 0;
   }
 
-  /** Takes the groups that are to campaign now, because nobody else has won meanwhile. */
+  /**
+   * Removes the campaigns that are due, and returns those groups among them that still have no
+   * leader.
+   */
   due(nowMs: number): Group[] {
     if (this.#waiting.length === 0) return [];
     const due = this.#waiting.filter(({ dueMs }) => dueMs <= nowMs);
@@ -50,8 +56,8 @@ export class CampaignOrder {
 }
 
 /**
- * The unit's preferred server campaigns first, then the others of the leading city, then the remote
- * ones.
+ * Returns this server's delay before it campaigns. The unit's preferred leader goes first, then the
+ * other servers of the leading city, then the remote ones.
  */
 function waitOf(
   self: ServerId,
@@ -63,7 +69,7 @@ function waitOf(
     .map(({ id }) => id)
     .filter((id) => able.includes(id) && isRemote(topology, id) === isRemote(topology, self));
   const home = preferredLeader(topology, unit);
-  // The order rotates with the unit, so that one server does not inherit all.
+  // The order rotates with the unit, so that one server doesn't inherit all units.
   const turned = [...line.slice(unit % line.length), ...line.slice(0, unit % line.length)];
   const inLine = turned.includes(home) ? [home, ...turned.filter((id) => id !== home)] : turned;
   const firstMs = isRemote(topology, self) ? CAMPAIGN_REMOTE_MS : 0;

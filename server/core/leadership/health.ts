@@ -8,34 +8,36 @@ import { type HealthProblem, isStall, type Symptoms, Watchdog } from './watchdog
 export interface HealthOptions {
   readonly stallMs: number;
   readonly clock: Clock;
-  /** A remote server leads only if no other can. */
+  /**
+   * Whether the server is in a city without leader weight. Such a server leads only if no other
+   * can.
+   */
   isRemote(server: ServerId): boolean;
 }
 
-/** What a server knows of its own health and that of its peers. */
+/** A server's view of its own health and its peers', for status and metrics. */
 export interface HealthView {
   /**
-   * This names what was wrong lately, so that this server does not lead if it can help it; it is
-   * null if nothing was.
+   * This server's recent health problem, because of which it avoids leading. Null if it is healthy.
    */
   readonly problem: HealthProblem | null;
-  /** The longest recent stall of disk or event loop. */
+  /** The longest recent stall of the disk or event loop. */
   readonly stallMs: number;
-  /** How far this server's clock is off the median of all servers in touch. */
+  /** This server's clock minus the median clock of all reachable servers. */
   readonly clockErrorMs: number;
   readonly peers: readonly {
     readonly server: ServerId;
     readonly heardMsAgo: number;
-    /** True if the peer is in touch, well, and has a clock near the median. */
+    /** Whether the peer may lead: it is reachable and healthy, and its clock is near the median. */
     readonly isFit: boolean;
     readonly rttMs: number | null;
     readonly clockOffsetMs: number | null;
-    /** How far the peer's log is durable, as `Log.promisedEnd` counts. */
+    /** The position up to which the peer's log is durable (its `Log.promisedEnd`). */
     readonly logEnd: number;
   }[];
 }
 
-/** Watches whether this server and its peers can be relied on to lead. */
+/** Tracks whether this server and its peers are healthy enough to lead. */
 export class Health {
   readonly #options: HealthOptions;
   readonly #peers = new PeerViews();
@@ -47,12 +49,12 @@ export class Health {
     this.#watchdog = new Watchdog(options.stallMs);
   }
 
-  /** This names what was wrong with this server lately; it is null if the server may lead. */
+  /** This server's recent health problem, or null if it is healthy and may lead. */
   get problem(): HealthProblem | null {
     return this.#watchdog.problem(this.#nowMs());
   }
 
-  /** The longest recent stall of disk or event loop. */
+  /** The longest recent stall of the disk or event loop. */
   get stallMs(): number {
     return this.#watchdog.stallMs(this.#nowMs());
   }
@@ -73,14 +75,18 @@ export class Health {
     return this.#peers.isReserveSpent(peer, this.#nowMs());
   }
 
-  /** The newest rules that the peer can apply, as its envelopes tell (PeerViews). */
+  /**
+   * Returns the newest cluster version that the peer supports according to its heartbeats, or 0 if
+   * it was not heard lately.
+   */
   ruleVersionOf(peer: ServerId): number {
     return this.#peers.ruleVersionOf(peer, this.#nowMs());
   }
 
   /**
-   * Call this first in each step, so that a server that stood still notices. The result says
-   * whether peers should hear of this server now.
+   * Updates this server's health. Call it first in each maintenance step, so that a stall is
+   * noticed before anything else runs. Returns whether the peers should get a heartbeat at once,
+   * because the server has stalled or its health has changed.
    */
   tick(symptoms: Symptoms): boolean {
     const nowMs = this.#nowMs();
@@ -100,7 +106,10 @@ export class Health {
     this.#watchdog.flushEnded();
   }
 
-  /** The result is true if the peer runs another process than the one that was heard before. */
+  /**
+   * Records a peer's heartbeat envelope. Returns true if the peer has restarted since its previous
+   * one.
+   */
   heard(from: ServerId, message: EnvelopeMessage): boolean {
     return this.#peers.heard(from, message, this.#nowMs(), wallMs(this.#options.clock));
   }
@@ -113,7 +122,7 @@ export class Health {
     return this.#peers.hasOlderLog(peer, epoch, logEnd);
   }
 
-  /** Call this when the peer's process has ended. */
+  /** Marks a peer as unreachable because its process has ended. */
   processEnded(peer: ServerId): void {
     this.#peers.processEnded(peer);
   }
@@ -136,8 +145,8 @@ export class Health {
   }
 
   /**
-   * Peers that may lead what a sick server gives away, because they are well and clearly better.
-   * Near ones come first.
+   * Returns the peers to which this unhealthy server may transfer leadership, remote ones last.
+   * They are healthy and, if the problem is a stall, stall clearly less.
    */
   betterPeers(): readonly ServerId[] {
     const stall = isStall(this.problem);

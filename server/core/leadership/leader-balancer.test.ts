@@ -72,7 +72,7 @@ function setUp() {
   return { state, units, moved, targets, run };
 }
 
-describe('Balance', () => {
+describe('LeaderBalancer', () => {
   it('can pause a second unit only for an urgent transfer', () => {
     const { units, moved } = setUp();
     const transfers = new LeadershipTransfers(SELF);
@@ -83,7 +83,7 @@ describe('Balance', () => {
     expect(moved).toEqual([2]);
   });
 
-  it('hands every unit over, though consensus asks anew each 300 ms who is there', () => {
+  it('hands every unit over, though Raft resets its active peers every 300 ms', () => {
     const { state, moved, run } = setUp();
     run(LEADER_BALANCE_STEADY_MS + 2_000, () => {
       state.active = state.nowMs % 300 >= 50;
@@ -115,7 +115,7 @@ describe('Balance', () => {
     expect(moved).toEqual([1]);
   });
 
-  it('calls on nobody to take over in the moment in which it gives the transfer up', () => {
+  it('asks nobody to take over in the step in which it cancels the transfer', () => {
     const { state, units, targets, run } = setUp();
     const unit = units[0] as { quiet: boolean };
     unit.quiet = false;
@@ -126,14 +126,14 @@ describe('Balance', () => {
     expect(targets).toEqual([SELF]);
   });
 
-  it('never hands over to a server that is sick', () => {
+  it('never hands over to an unhealthy server', () => {
     const { state, moved, run } = setUp();
     state.fit = false;
     run(3 * LEADER_BALANCE_STEADY_MS);
     expect(moved).toEqual([]);
   });
 
-  it('leaves a unit at work rather than to hand it over to a sick server before its own stops', () => {
+  it('keeps a unit rather than hand it to an unhealthy server before shutdown', () => {
     const { state, units, moved, run } = setUp();
     state.fit = false;
     run(500, () => {}, true);
@@ -147,14 +147,14 @@ describe('Balance', () => {
     expect(moved).toEqual([1, 2]);
   });
 
-  it('waits for no server that follows without a vote when its own is to stop', () => {
+  it('waits for no learner before shutdown', () => {
     const { state, targets, run } = setUp();
     state.votes = false;
     run(100, () => {}, true);
     expect(targets).toEqual([OTHER, OTHER]);
   });
 
-  it('leaves a unit to its work ever longer between hand-overs that come to nothing', () => {
+  it('backs off exponentially between failed hand-overs', () => {
     const { units, run } = setUp();
     let heldMs = 0;
     for (const unit of units) unit.group.raft.transferLeadership = () => undefined;
@@ -166,7 +166,7 @@ describe('Balance', () => {
     expect(heldMs).toBeLessThan(3_000);
   });
 
-  it('takes a hand-over back from consensus too once it is given up, else nothing could be proposed for longer', () => {
+  it('cancels a failed hand-over in Raft too, which would otherwise keep refusing proposals', () => {
     const { state, units, run } = setUp();
     const targets: number[] = [];
     for (const { group } of units) {

@@ -22,31 +22,32 @@ import type { LeadershipTransfers, LedUnit } from './leadership-transfers.ts';
 export interface LeaderBalancerOptions {
   readonly self: ServerId;
   readonly transfers: LeadershipTransfers;
-  /** True if the peer is well, so that it may lead. */
+  /** Whether the peer is reachable and healthy, so that it may lead. */
   readonly isFit: (peer: ServerId) => boolean;
 }
 
 /**
- * Moves the leadership of units from a healthy server to where it belongs, one unit at a time: to
- * the unit's preferred server, once that one has kept up for a while and its books agree.
- * Leadership leaves a drained
- * zone at once, and goes to any server that keeps up if the preferred one doesn't. The same happens
- * before a server stops, and before it gives up its copy of a unit.
+ * Balances leadership on a healthy server, one unit at a time. A unit moves to its preferred server
+ * once that has kept up for a while and its books agree with the leader's.
+ *
+ * A server that is drained, stopping or losing its replica transfers leadership at once, to any
+ * caught-up server if the preferred one is not.
  */
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   #current: { readonly unit: LedUnit; readonly giveUpMs: number } | null = null;
   #nextMs = 0;
-  /** Since when a unit waits for the best of its next leaders. */
+  /**
+   * Since when a departing leader has waited for its first-choice successor. Null if it is not
+   * waiting.
+   */
   #waitingSinceMs: number | null = null;
-  /** This many transfers in a row were given up. */
+  /** Number of consecutive leadership transfers that failed. Drives the backoff. */
   #failures = 0;
   #nextScanMs = 0;
-  /**
-   * These lists are indexed by unit. They tell since when the unit's preferred
-   * server has kept up, and when it last did.
-   */
+  /** By unit: since when its preferred server has kept up continuously. */
   #steadySinceMs: number[] = [];
+  /** By unit: when its preferred server was last seen healthy and caught up. */
   #keptUpMs: number[] = [];
 
   constructor(options: LeaderBalancerOptions) {
@@ -57,7 +58,10 @@ export class LeaderBalancer {
     return this.#current !== null;
   }
 
-  /** `isStopping` says that this server is about to stop. */
+  /**
+   * Starts or advances a leadership transfer. With `isStopping`, all `units` are given away because
+   * the server is shutting down.
+   */
   step(nowMs: number, topology: Topology, units: readonly LedUnit[], isStopping = false): void {
     const leaves = isStopping || isDrained(topology, this.#options.self);
     if (this.#current !== null) {
@@ -73,14 +77,18 @@ export class LeaderBalancer {
   }
 
   /**
-   * Gives up the transfer under way. This server has become sick, so others must decide who leads.
+   * Cancels the transfer in progress. Call it when this server becomes unhealthy, and StepDown
+   * takes over.
    */
   stop(): void {
     if (this.#current !== null) this.#options.transfers.cancel(this.#current.unit);
     this.#current = null;
   }
 
-  /** True if this server's vote in a placed unit is passing to another, or soon will. */
+  /**
+   * Whether this server is losing its vote in a unit that has a placement: it is no longer a voter,
+   * or was removed from the cluster.
+   */
   #givesUp({ unit, group }: LedUnit, topology: Topology): boolean {
     const { self } = this.#options;
     if (placementOf(topology, unit) === undefined) return false;
@@ -96,8 +104,8 @@ export class LeaderBalancer {
     const isAway = to !== 0 && to !== self;
     const keptUp = isAway && isFit(to) && keepsUp(unit, to);
     if (keptUp) this.#keptUpMs[i] = nowMs;
-    // Consensus checks at intervals which peers answer, and has heard none right after each check.
-    // A short gap must not count as silence.
+    // Raft's periodic quorum check resets which peers count as active, so a short gap must not
+    // count as silence.
     const silent = nowMs - (this.#keptUpMs[i] ?? 0) > LEADER_BALANCE_SILENCE_MS;
     if (!isAway || silent) this.#steadySinceMs[i] = nowMs;
     this.#steadySinceMs[i] ??= nowMs;
@@ -110,13 +118,13 @@ export class LeaderBalancer {
     if (!this.#mayBegin(nowMs) || !unit.group.serving) return;
     const { self, isFit } = this.#options;
     const next = nextLeaders(topology, unit.unit, self).filter((id) => mayLead(unit, id));
-    // A sick server would not campaign, and the unit would book nothing until the transfer is given
-    // up.
+    // An unhealthy server would not campaign, and the unit would book nothing until the transfer
+    // times out.
     const ready = next.filter((id) => isFit(id) && keepsUp(unit, id));
     const able = ready.find((id) => unit.trusts?.(id) !== false) ?? ready[0];
     if (able === undefined) return;
-    // Consensus checks at intervals which peers answer, so the best server may seem silent for a
-    // moment. The second best leads only if the best stays silent.
+    // Raft's periodic quorum check resets which peers count as active, so the best server may
+    // briefly seem silent. The second best gets the unit only if the best stays silent.
     this.#waitingSinceMs ??= nowMs;
     if (able !== next[0] && nowMs - this.#waitingSinceMs < LEADER_BALANCE_SILENCE_MS) return;
     this.#waitingSinceMs = null;
@@ -152,8 +160,8 @@ export class LeaderBalancer {
   }
 
   /**
-   * A disk or network that is too slow for a transfer stays so for a while, and the unit books
-   * nothing during each try. So the pause grows with each failure.
+   * Returns the pause before the next transfer, with exponential backoff. A disk or network that is
+   * too slow for a transfer stays so for a while, and the unit books nothing during each try.
    */
   #pauseMs(): number {
     return Math.min(LEADER_BALANCE_PAUSE_MS * 2 ** this.#failures, LEADER_BALANCE_PAUSE_MS_MAX);
@@ -161,8 +169,8 @@ export class LeaderBalancer {
 }
 
 /**
- * Servers that may take the unit over, the best first: its preferred server, then those of its
- * city, then the remote ones.
+ * Returns the servers that may take over the unit, best first: its preferred server, then the
+ * non-remote servers, then the remote ones. Drained servers are left out.
  */
 function nextLeaders(topology: Topology, unit: number, self: ServerId): ServerId[] {
   const rank = (id: ServerId) =>
@@ -177,14 +185,17 @@ function isDrained(topology: Topology, server: ServerId): boolean {
   return zoneOfServer(topology, server)?.drained === true;
 }
 
-/** Nobody waits for a learner, which can't lead, or for a voter that is on its way out. */
+/**
+ * Whether the server is a voter of the incoming configuration. Learners and departing voters are
+ * not worth waiting for.
+ */
 function mayLead({ group }: LedUnit, server: ServerId): boolean {
   return group.raft.membership.voters.includes(server);
 }
 
 /**
- * True if the server answers and is at most one round of entries behind, so that it can take over
- * without a wait.
+ * Whether the server is responsive and at most CAUGHT_UP_ENTRIES behind, so that it can take over
+ * without delay.
  */
 function keepsUp(unit: LedUnit, server: ServerId): boolean {
   const status = unit.group.raft.status();

@@ -2,47 +2,56 @@ import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Group } from '../replication/group.ts';
 
-/** A unit whose leadership can be moved. The registry is one too. */
+/** A replica as leadership transfers see it: of a ledger unit or of the cluster registry. */
 export interface LedUnit {
   readonly unit: number;
   readonly group: Group;
-  /** True while nothing is under way that a change of leader would leave unanswered. */
+  /** Whether no request is in flight that a change of leader would leave unanswered. */
   readonly quiet: boolean;
-  /** A paused unit proposes nothing. Only LeadershipTransfers pauses units. */
+  /**
+   * Whether the unit has stopped proposing for a leadership transfer. Only LeadershipTransfers sets
+   * it.
+   */
   isPaused: boolean;
-  /** False until the peer's books are found to agree with these. The registry has no books. */
+  /**
+   * Whether the peer's books are known to agree with this replica's. Absent for the cluster
+   * registry, which has no books.
+   */
   trusts?(peer: ServerId): boolean;
 }
 
 interface Transfer {
   readonly unit: LedUnit;
   readonly to: ServerId;
-  /** The transfer has happened once this server no longer leads the unit in this term. */
+  /**
+   * The term in which the transfer began. The transfer is complete once this server no longer leads
+   * in that term.
+   */
   readonly term: number;
   isAsked: boolean;
 }
 
 /**
- * Moves the leadership of units to other servers. All transfers go through this class, whatever
- * their reason, so a unit that was paused for one always books again once the transfer has happened
- * or is given up.
+ * Carries out Raft leadership transfers, and pauses the unit meanwhile. All transfers go through
+ * this class, so a paused unit always resumes once its transfer completes or is cancelled.
  */
 export class LeadershipTransfers {
   readonly #self: ServerId;
-  /** A unit has at most one transfer. */
+  /** The transfers in progress, by unit. */
   readonly #underWay = new Map<number, Transfer>();
 
   constructor(self: ServerId) {
     this.#self = self;
   }
 
-  /** The server that is to lead the unit; 0 while its leadership is not being moved. */
+  /** Returns the server to which the unit's leadership is being transferred, or 0. */
   targetOf(unit: LedUnit): ServerId {
     return this.#underWay.get(unit.unit)?.to ?? 0;
   }
 
   /**
-   * An urgent transfer doesn't wait until the unit is quiet, so some requests must be asked again.
+   * Pauses the unit and starts a transfer to `to`. An urgent transfer doesn't wait for the requests
+   * in flight, so some of them must be retried.
    */
   begin(unit: LedUnit, to: ServerId, isUrgent = false): void {
     invariant(to !== 0 && to !== this.#self, 'leadership is moved to no other server');
@@ -53,7 +62,10 @@ export class LeadershipTransfers {
     if (isUrgent) unit.group.raft.transferLeadership(to);
   }
 
-  /** Call this first in every step: it ends the transfers that have happened. */
+  /**
+   * Ends the transfers that have completed, and resumes their units. Call it first in every
+   * maintenance step.
+   */
   endDone(): void {
     for (const transfer of this.#underWay.values()) {
       if (!isLeading(transfer)) this.#end(transfer);
@@ -61,8 +73,8 @@ export class LeadershipTransfers {
   }
 
   /**
-   * Asks consensus for the transfer once its unit is quiet. Whoever may give the transfer up
-   * decides that first: the other server can't be told any more that it is not to take over.
+   * Tells Raft to transfer leadership, once the unit has no requests in flight. Decide on
+   * cancelling before this call, because the target can't be stopped from taking over afterwards.
    */
   askWhenQuiet(unit: LedUnit): void {
     const transfer = this.#underWay.get(unit.unit);
@@ -72,16 +84,19 @@ export class LeadershipTransfers {
     unit.group.raft.transferLeadership(transfer.to);
   }
 
-  /** After this the unit books again here, if this server still leads it. */
+  /**
+   * Cancels the unit's transfer, if any. The unit then accepts writes again, if this server still
+   * leads it.
+   */
   cancel(unit: LedUnit): void {
     const transfer = this.#underWay.get(unit.unit);
     if (transfer === undefined) return;
     this.#end(transfer);
-    // Consensus takes no proposals either while it waits for the next leader.
+    // Raft also refuses proposals during a transfer. A transfer to oneself cancels it.
     if (isLeading(transfer)) unit.group.raft.transferLeadership(this.#self);
   }
 
-  /** The unit's servers then elect a leader among themselves. */
+  /** Steps down as the unit's leader without a successor, so that its servers hold an election. */
   resign(unit: LedUnit): void {
     invariant(unit.group.raft.role === 'leader', 'a server resigns from what it does not lead');
     const transfer = this.#underWay.get(unit.unit);

@@ -1,28 +1,5 @@
 /**
- * Raft elects some leader. This folder sees to it that the leader is on a suitable server, and that
- * a dead or slow one is replaced soon. It only tells consensus when to hand over, resign or
- * campaign, so a wrong judgement here costs time and never a commit. There is no coordinator: each
- * server gives away what it leads, by what it knows itself.
- *
- * `Health` is that knowledge. The watchdog calls this server sick for a while after its event loop
- * or disk has stalled, its disk is full, its clock is far from the others', or the like
- * (watchdog.ts). peer-views.ts keeps what peers say of themselves with their heartbeats.
- *
- * A healthy server runs the `LeaderBalancer`. It moves one unit at a time to the unit's preferred
- * server, out of a drained zone, or away before an orderly stop. It pauses the unit and lets its
- * entries in flight be applied first. A sick server runs `StepDown` instead. It hands all its units
- * over at once, resigns where that takes too long, and does not campaign. It does so only if a peer
- * is clearly better, for leaders that wander make an overloaded cluster slower, and it campaigns
- * after all if a group stays without a leader.
- *
- * The two never run together: a change of health cancels the transfers under way. Every transfer
- * goes through `LeadershipTransfers` and has a deadline, so a paused unit always resumes.
- *
- * When a peer's process is known to have ended, its groups don't wait for an election timeout.
- * Their voters campaign one after the other, in an order that avoids split votes
- * (campaign-order.ts).
- *
- * The server calls `Health.tick` and then `Leadership.step` in each of its steps, before the groups tick.
+ * Leader balancing and fast failover on top of Raft. README.md in this folder explains the design.
  */
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../log-line.ts';
@@ -35,17 +12,17 @@ import { StepDown } from './step-down.ts';
 
 export interface LeadershipOptions {
   readonly self: ServerId;
-  /** The registry comes first, then the units. */
+  /** This server's replicas: the cluster registry's first, then the units'. */
   readonly units: readonly LedUnit[];
   readonly health: Health;
   readonly log: LogLine;
-  /** Called when the consensus core of a unit has new output. */
+  /** Called when a unit's Raft has new output. */
   readonly onWork: (unit: number) => void;
 }
 
 /**
- * Decides which units this server leads: a healthy server moves leadership to where it belongs, a
- * sick one gives it away.
+ * Decides which units this server leads. A healthy server moves leadership to the preferred
+ * servers, and an unhealthy one gives it all away.
  */
 export class Leadership {
   readonly #options: LeadershipOptions;
@@ -54,7 +31,10 @@ export class Leadership {
   readonly #stepDown: StepDown;
   readonly #campaigns = new CampaignOrder();
   #isSick = false;
-  /** Units that are still to be given away before this server stops; null unless it is to stop. */
+  /**
+   * Units whose leadership is still to be transferred before shutdown. Null unless the server is
+   * shutting down.
+   */
   #leaving: LedUnit[] | null = null;
 
   constructor(options: LeadershipOptions) {
@@ -66,7 +46,11 @@ export class Leadership {
     this.#stepDown = new StepDown(this.#transfers, units);
   }
 
-  /** Call this every step. `topology` is null while the registry is unknown. */
+  /**
+   * Advances leadership transfers and staggered campaigns. Call it in every maintenance step, after
+   * `Health.tick` and before the groups tick. `topology` is null until the cluster registry is
+   * known.
+   */
   step(nowMs: number, topology: Topology | null): void {
     const { health, units } = this.#options;
     const { problem } = health;
@@ -79,16 +63,19 @@ export class Leadership {
     this.#campaign(nowMs);
   }
 
-  /** True while leadership is on the move, which must not wait for a heartbeat. */
+  /**
+   * Whether `step` must run in every tick rather than every heartbeat, because leadership may be
+   * moving.
+   */
   get needsSteps(): boolean {
     const isLeaving = this.#leaving !== null;
     return this.#isSick || isLeaving || this.#balance.isMoving || this.#campaigns.hasWaiting;
   }
 
   /**
-   * Gives away what this server leads before it stops, each unit only once: if all servers stop
-   * together, they would otherwise hand a unit round. Call this until the result is true, which
-   * says that nothing is left.
+   * Transfers all leadership before a shutdown. Call it until it returns true, which means that
+   * nothing is left. Each unit is transferred only once, or servers that stop together would pass
+   * it round for ever.
    */
   leaveAll(topology: Topology | null): boolean {
     this.#leaving ??= [...this.#options.units];
@@ -97,8 +84,8 @@ export class Leadership {
   }
 
   /**
-   * When a peer's process has ended, its groups elect new leaders at once, in an order that avoids
-   * split votes.
+   * Starts elections, without waiting for a timeout, in the groups led by a peer whose process has
+   * ended. Campaigns are staggered to avoid split votes.
    */
   serverDown(nowMs: number, server: ServerId, topology: Topology): void {
     const { self, units, onWork } = this.#options;

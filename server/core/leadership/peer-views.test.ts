@@ -32,7 +32,7 @@ function peersWith(...offsetsMs: number[]): PeerViews {
   return peers;
 }
 
-it('a new process with less in its log than the former one told has an older copy of its disk', () => {
+it('a restarted peer with a shorter log than it had reported has an older copy of its disk', () => {
   const peers = new PeerViews();
   expect(peers.hasOlderLog(2, 1, 5)).toBe(false);
   peers.heard(2, answer(0, { logEnd: 90 }), NOW_MS, WALL_MS);
@@ -55,7 +55,7 @@ it('a peer is in touch for as long as it answers, however slowly, and no longer'
 });
 
 describe('the error of our clock', () => {
-  it('is nothing where all agree, however long answers take', () => {
+  it('is 0 if all agree, however long responses take', () => {
     expect(peersWith(0, 0).clockErrorMs(NOW_MS)).toBeCloseTo(0);
   });
 
@@ -63,17 +63,17 @@ describe('the error of our clock', () => {
     expect(peersWith(-2_000, -2_000).clockErrorMs(NOW_MS)).toBe(2_000);
   });
 
-  it('is nothing if one peer is wrong, or if there is only one peer', () => {
+  it('is 0 if one peer is wrong, or if there is only one peer', () => {
     expect(peersWith(5_000, 0).clockErrorMs(NOW_MS)).toBeCloseTo(0);
     expect(peersWith(5_000).clockErrorMs(NOW_MS)).toBeCloseTo(0);
   });
 
-  it('goes by the majority of five', () => {
+  it('follows the majority of five', () => {
     expect(peersWith(900, 900, 900, 0).clockErrorMs(NOW_MS)).toBe(-900);
     expect(peersWith(900, 900, 0, 0).clockErrorMs(NOW_MS)).toBeCloseTo(0);
   });
 
-  it('does not rest on peers that are silent, or on answers that took long', () => {
+  it('does not depend on silent peers, or on slow responses', () => {
     expect(peersWith(900, 900).clockErrorMs(NOW_MS + PEER_FRESH_MS)).toBeCloseTo(0);
     const slow = new PeerViews();
     const echoUs = (NOW_MS - CLOCK_RTT_MS_MAX - 1) * 1_000;
@@ -83,7 +83,7 @@ describe('the error of our clock', () => {
 });
 
 describe('a peer', () => {
-  it('is fit while it answers, is well, and its clock is near the median', () => {
+  it('is fit while it responds, is healthy, and its clock is near the median', () => {
     const peers = peersWith(0, 0, 800, 100);
     expect([2, 3, 4, 5].map((peer) => peers.isFit(peer, NOW_MS))).toEqual([
       true,
@@ -96,7 +96,7 @@ describe('a peer', () => {
     expect(peers.isFit(3, NOW_MS + PEER_FRESH_MS)).toBe(false);
   });
 
-  it('is not fit by what it said before we stood still, though it comes after', () => {
+  it('is not fit by a response from before our stall, even if it arrives afterwards', () => {
     const peers = peersWith(0, 0);
     peers.expireAll(NOW_MS);
     peers.heard(2, answer(0), NOW_MS + 1, WALL_MS + 1);
@@ -105,7 +105,7 @@ describe('a peer', () => {
     expect(peers.isFit(2, NOW_MS + 2)).toBe(true);
   });
 
-  it('has another process once its epoch changes, not when it is first heard', () => {
+  it('has restarted once its epoch changes, not when it is first heard', () => {
     const peers = new PeerViews();
     expect(peers.heard(2, answer(0), NOW_MS, WALL_MS)).toBe(false);
     expect(peers.heard(2, answer(0), NOW_MS, WALL_MS)).toBe(false);
@@ -113,7 +113,7 @@ describe('a peer', () => {
   });
 });
 
-it("the peers' logs have stood still until the one was heard who was heard longest ago", () => {
+it("the peers' logs count as unchanged up to the least recently heard peer", () => {
   const peers = new PeerViews();
   const hear = (peer: number, atMs: number, logEnd: number) =>
     peers.heard(peer, answer(0, { logEnd, echoUs: atMs * 1_000 }), atMs, WALL_MS);

@@ -2,47 +2,59 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { CLOCK_OFF_MS_MAX, CLOCK_RTT_MS_MAX, PEER_FRESH_MS } from '../limits.ts';
 import type { EnvelopeMessage } from '../peers/messages.ts';
 
-/** What this server knows of a peer from its envelopes. */
+/** What this server knows of a peer from its heartbeat envelopes. */
 export interface PeerView {
   readonly server: ServerId;
-  /** The epoch changes with each process of the peer; 0 until one was heard. */
+  /**
+   * Identifies the peer's process, and changes when it restarts. 0 until the peer is first heard.
+   */
   epoch: number;
   /**
-   * The peer's last answer was to a message that we sent at this time, so it lived then or later,
-   * and could reach us.
+   * Send time of this server's newest heartbeat that the peer has echoed. The peer was alive and
+   * reachable then or later.
    */
   heardMs: number;
-  /** The peer's last answer came at this time, however long it took. */
+  /** Arrival time of the peer's last heartbeat echo, however slow it was. */
   answeredMs: number;
-  /** The peer itself says that its disk, event loop or clock can't be relied on. */
+  /** Whether the peer reports a health problem, such as a stalled disk or a wrong clock. */
   isUnhealthy: boolean;
-  /** The peer's longest recent stall of disk or event loop. */
+  /** The peer's longest recent stall of its disk or event loop. */
   stallMs: number;
-  /** How far the peer's log is durable. */
+  /** The position up to which the peer's log is durable (its `Log.promisedEnd`). */
   logEnd: number;
-  /** The newest rules that the peer can apply. */
+  /** The newest cluster version that the peer supports. */
   ruleVersion: number;
-  /** The peer has last said that it has no memory for more accounts. This outlasts its silence. */
+  /**
+   * Whether the peer last reported that it has no memory for more accounts. It stays set while the
+   * peer is silent.
+   */
   isMemoryFull: boolean;
+  /**
+   * Whether the peer last reported that it has also used up its memory reserve for the accounts of
+   * running loans.
+   */
   isReserveSpent: boolean;
-  /** The round trip is null until the peer has answered. */
+  /** The latest round-trip time of at most CLOCK_RTT_MS_MAX, or null until one was measured. */
   rttMs: number | null;
-  /** The peer's wall clock minus ours. */
+  /** The peer's wall clock minus this server's, or null until it was measured. */
   clockOffsetMs: number | null;
 }
 
-/** What this server knows of its peers. A peer that was silent for a while counts for nothing. */
+/**
+ * Tracks the peers' health, clocks and log positions from their heartbeat envelopes. A peer counts
+ * as unreachable after PEER_FRESH_MS of silence.
+ */
 export class PeerViews {
-  /** All peers that were ever heard, ascending by server. */
+  /** All peers that were ever heard, sorted by server id. */
   readonly all: PeerView[] = [];
   #sinceMs = Number.NEGATIVE_INFINITY;
-  /** A peer has last told of a longer log at this time. */
+  /** The last time at which a peer reported that its log had changed. */
   #grownMs = Number.NEGATIVE_INFINITY;
   readonly #offsets: number[] = [];
 
   /**
-   * The result is true if the peer runs another process than the one that was heard before, which
-   * has ended then.
+   * Records a peer's heartbeat envelope. Returns true if the peer has restarted since its previous
+   * one.
    */
   heard(from: ServerId, message: EnvelopeMessage, nowMs: number, wallMs: number): boolean {
     const view = this.#view(from) ?? this.#add(from);
@@ -53,7 +65,7 @@ export class PeerViews {
     view.ruleVersion = message.ruleVersion;
     view.isMemoryFull = message.isMemoryFull ?? view.isMemoryFull;
     view.isReserveSpent = message.isReserveSpent === true;
-    // A peer whose log is corrupt tells no end, and may write all the same.
+    // A peer with a corrupt log reports 0, but may still be writing.
     if (message.logEnd !== view.logEnd || message.logEnd === 0) this.#grownMs = nowMs;
     view.logEnd = isAnother ? message.logEnd : Math.max(view.logEnd, message.logEnd);
     const sentMs = message.echoUs / 1_000;
@@ -61,8 +73,7 @@ export class PeerViews {
     if (message.echoUs === 0 || sentMs < this.#sinceMs) return isAnother;
     view.heardMs = Math.max(view.heardMs, Math.min(sentMs, nowMs));
     const rttMs = nowMs - sentMs;
-    // The offset is wrong by at most half of the round trip, so a slow answer says nothing of
-    // clocks.
+    // The offset's error is up to half the round trip, so slow responses are not used.
     if (rttMs >= 0 && rttMs <= CLOCK_RTT_MS_MAX) {
       view.rttMs = rttMs;
       view.clockOffsetMs = message.wallMs + rttMs / 2 - wallMs;
@@ -71,9 +82,9 @@ export class PeerViews {
   }
 
   /**
-   * True if a new process of the peer has less in its log than the one before had told. Its disk
-   * was put back from an older copy, and the votes and entries since are gone. A `logEnd` of 0
-   * means that the peer knows of its loss.
+   * Whether a restarted peer reports a shorter log than its previous process did. Its disk was then
+   * restored from an older copy, and it has lost votes and entries. A `logEnd` of 0 doesn't count:
+   * that peer knows of its loss.
    */
   hasOlderLog(peer: ServerId, epoch: number, logEnd: number): boolean {
     const view = this.#view(peer);
@@ -81,8 +92,8 @@ export class PeerViews {
   }
 
   /**
-   * None of these peers has written to its log between `sinceMs` and the result, so nothing new was
-   * committed. The result is `sinceMs` if that is not known of any later time.
+   * Returns the time up to which none of `peers` is known to have written to its log since
+   * `sinceMs`, so that nothing new was committed. Returns `sinceMs` if there is no such later time.
    */
   stillUntilMs(peers: readonly ServerId[], sinceMs: number): number {
     if (this.#grownMs >= sinceMs || peers.length === 0) return sinceMs;
@@ -90,13 +101,16 @@ export class PeerViews {
     return Math.max(sinceMs, Math.min(...heardMs));
   }
 
-  /** After this server stood still, whatever its peers said before may be long out of date. */
+  /**
+   * Marks all peers' reports as stale. Call it after this server has stalled, because messages
+   * received meanwhile may be long out of date.
+   */
   expireAll(nowMs: number): void {
     this.#sinceMs = nowMs;
     for (const view of this.all) view.heardMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Call this when the peer's process has ended. */
+  /** Marks a peer as unreachable because its process has ended. */
   processEnded(peer: ServerId): void {
     const view = this.#view(peer);
     if (view === undefined) return;
@@ -105,21 +119,24 @@ export class PeerViews {
   }
 
   /**
-   * Our clock minus the median of all servers' clocks, ours among them. If one of two peers is
-   * wrong, the median still leaves us right. Of the two middle values of an even number the one
-   * nearer to ours counts, so a single peer proves nothing.
+   * Returns this server's clock minus the median of all servers' clocks, its own included. With an
+   * even number of clocks, the middle value nearer to the local clock is used, so one peer alone
+   * can't make this server look wrong.
    */
   clockErrorMs(nowMs: number): number {
     return -this.#medianOffsetMs(nowMs);
   }
 
-  /** True if the peer answers, even slowly, so that messages get there and back. */
+  /**
+   * Whether the peer has echoed a heartbeat lately, however slowly, so that the link works in both
+   * directions.
+   */
   isInTouch(peer: ServerId, nowMs: number): boolean {
     const view = this.#view(peer);
     return view !== undefined && nowMs - view.answeredMs <= PEER_FRESH_MS;
   }
 
-  /** True if the peer is in touch, well, and has a clock near the median, so that it may lead. */
+  /** Whether the peer may lead: it is reachable and healthy, and its clock is near the median. */
   isFit(peer: ServerId, nowMs: number): boolean {
     const view = this.#view(peer);
     if (view === undefined || view.isUnhealthy || !isFresh(view, nowMs)) return false;
@@ -128,8 +145,8 @@ export class PeerViews {
   }
 
   /**
-   * The newest rules that the peer can apply. The result is 0 if nothing tells, since a silent peer
-   * may come back as an older release.
+   * Returns the newest cluster version that the peer supports, or 0 if it was not heard lately,
+   * because a silent peer may come back as an older release.
    */
   ruleVersionOf(peer: ServerId, nowMs: number): number {
     const view = this.#view(peer);
@@ -140,7 +157,11 @@ export class PeerViews {
     return this.#view(peer)?.isMemoryFull ?? false;
   }
 
-  /** A silent peer must not hold up the day's work. It needs more memory to come back anyway. */
+  /**
+   * Whether a reachable peer has used up its memory reserve for running loans. A silent peer
+   * doesn't count: it must not block end-of-day processing, and needs more memory to come back
+   * anyway.
+   */
   isReserveSpent(peer: ServerId, nowMs: number): boolean {
     return this.isInTouch(peer, nowMs) && this.#view(peer)!.isReserveSpent;
   }
@@ -169,7 +190,10 @@ export class PeerViews {
     return view;
   }
 
-  /** Each tick asks for the median, so the list of offsets is reused. */
+  /**
+   * Returns the median clock offset of this server (0) and its reachable peers. It runs in every
+   * tick, so it reuses its array.
+   */
   #medianOffsetMs(nowMs: number): number {
     const offsets = this.#offsets;
     offsets.length = 0;
@@ -187,7 +211,7 @@ function isFresh(view: PeerView, nowMs: number): boolean {
   return nowMs - view.heardMs <= PEER_FRESH_MS;
 }
 
-/** `sorted` is ascending and stays so. */
+/** Inserts `value` into an ascending array, keeping it sorted. */
 function insert(sorted: number[], value: number): void {
   let at = sorted.length;
   sorted.push(value);

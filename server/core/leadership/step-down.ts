@@ -6,19 +6,16 @@ import type { Group } from '../replication/group.ts';
 import type { LeadershipTransfers, LedUnit } from './leadership-transfers.ts';
 
 /**
- * Gives away all that a sick server leads: to a peer that is well and has nearly all entries, or
- * else by resigning, so that the others elect among themselves. The sick server does not campaign
- * meanwhile. If no peer is well everything stays as it is, since nobody would do better.
+ * Gives away all leadership of an unhealthy server: by transfer to a healthy, caught-up peer, or
+ * else by resigning. The server doesn't campaign meanwhile. If no peer is healthier, it keeps its
+ * units.
  */
 export class StepDown {
   readonly #transfers: LeadershipTransfers;
   readonly #units: readonly LedUnit[];
-  /**
-   * This server resigns at these times from the units that it still leads; the map is keyed by
-   * unit.
-   */
+  /** By unit: the deadline at which this server resigns if it still leads. */
   readonly #giveUpMs = new Map<number, number>();
-  /** No leader of these units has been heard since these times; the map is keyed by unit. */
+  /** By unit: since when no leader has been heard. */
   readonly #leaderlessSinceMs = new Map<number, number>();
 
   constructor(transfers: LeadershipTransfers, units: readonly LedUnit[]) {
@@ -27,15 +24,15 @@ export class StepDown {
   }
 
   /**
-   * Call this every step while this server is sick. `better` lists the peers that may lead, the best
-   * first.
+   * Transfers or resigns leadership. Call it in every maintenance step while this server is
+   * unhealthy. `better` lists the peers that may lead, best first.
    */
   step(nowMs: number, better: readonly ServerId[]): void {
     for (const unit of this.#units) {
       const { raft } = unit.group;
-      // A server without a vote in the unit can't take it over, however well it is.
+      // Only a voter of the unit can take over.
       const next = better.filter((server) => votes(raft.membership, server));
-      // Any server is better than one whose replica is halted.
+      // A halted replica answers nothing, so any other leader is better.
       const mustGo = next.length > 0 || unit.group.isHalted;
       if (raft.role === 'leader' && mustGo) this.#leave(unit, next, nowMs);
       else this.#stay(unit);
@@ -44,7 +41,9 @@ export class StepDown {
     }
   }
 
-  /** Call this when this server is well again. */
+  /**
+   * Cancels the transfers and allows campaigns again. Call it when this server is healthy again.
+   */
   end(): void {
     this.#leaderlessSinceMs.clear();
     for (const unit of this.#units) {
@@ -54,7 +53,7 @@ export class StepDown {
   }
 
   #leaderlessMs({ unit, raft }: Group, nowMs: number): number {
-    // Consensus still names a leader that has gone silent, so its silence must be measured here.
+    // Raft still names a leader that has gone silent, so the silence is measured here.
     if (raft.hearsLeader) this.#leaderlessSinceMs.delete(unit);
     else if (!this.#leaderlessSinceMs.has(unit)) this.#leaderlessSinceMs.set(unit, nowMs);
     return nowMs - (this.#leaderlessSinceMs.get(unit) ?? nowMs);
@@ -68,10 +67,9 @@ export class StepDown {
       this.#transfers.resign(unit);
       return;
     }
-    // The chosen server may have become sick too.
+    // Keep the current target, unless it has become unhealthy too.
     if (next.includes(this.#transfers.targetOf(unit))) return;
-    // A leader that has just won, because nobody else had all entries, doesn't know yet what its
-    // peers hold.
+    // There may be none yet: a leader that has just won doesn't know how far its peers' logs go.
     const able = closeTo(unit.group, next);
     if (able !== undefined) this.#transfers.begin(unit, able, true);
   }
@@ -83,8 +81,8 @@ export class StepDown {
 }
 
 /**
- * The first of these servers that has nearly all entries, since a transfer must not wait for one
- * that is far behind.
+ * Returns the first of `servers` that is a caught-up voter. A leadership transfer must not wait for
+ * a server that is far behind.
  */
 function closeTo(group: Group, servers: readonly ServerId[]): ServerId | undefined {
   const { peers, lastIndex } = group.raft.status();

@@ -37,7 +37,7 @@ it('sees a flush that does not end while the ticks go on', () => {
   expect(watchdog.problem(1_000 + STALL_MS)).toBe('disk stalled');
 });
 
-it('takes a pause for one of the process, not of the disk whose answer could not be heard', () => {
+it('blames a pause on the process, not on the disk whose completion it could not see', () => {
   const watchdog = new Watchdog(STALL_MS);
   tick(watchdog, 0, 1_000);
   watchdog.flushStarted(1_000);
@@ -59,7 +59,7 @@ it('does not blame the disk for the time in which the process was busy', () => {
   expect(watchdog.problem(11 * roundMs + STALL_MS)).toBe('disk stalled');
 });
 
-it('bears longer stalls of the process and of the disk if it is told to', () => {
+it('tolerates longer stalls of the process and of the disk if so configured', () => {
   const watchdog = new Watchdog(5_000);
   watchdog.tick(0, 0, WELL);
   expect(watchdog.tick(5_000, 0, late(4_995))).toBe(false);
@@ -71,7 +71,7 @@ it('bears longer stalls of the process and of the disk if it is told to', () => 
   expect(watchdog.tick(15_005, 0, late(5_000))).toBe(true);
 });
 
-it('is well again only after a steady time', () => {
+it('is healthy again only after a period without problems', () => {
   const watchdog = new Watchdog(STALL_MS);
   watchdog.tick(0, 0, WELL);
   watchdog.tick(1_000, 0, late(995));
@@ -80,7 +80,7 @@ it('is well again only after a steady time', () => {
   expect(watchdog.problem(1_000 + UNHEALTHY_STEADY_MS)).toBe(null);
 });
 
-it('remembers the longest stop for a while', () => {
+it('remembers the longest stall for a while', () => {
   const watchdog = new Watchdog(STALL_MS);
   tick(watchdog, 0, 1_000);
   watchdog.flushStarted(1_000);

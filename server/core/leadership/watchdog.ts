@@ -9,53 +9,59 @@ export type HealthProblem =
   | 'books corrupt'
   | 'registry behind';
 
-/** What other parts of this server report about its health. */
+/** Inputs to the health check from other parts of the server. */
 export interface Symptoms {
-  /** The tick has come this much after its time. */
+  /** How late the current tick is. */
   readonly lateMs: number;
   readonly isDiskFull: boolean;
-  /** True while another program keeps the books from being written. */
+  /** Whether another program's lock blocks writes to a unit's books. */
   readonly areBooksLocked: boolean;
-  /** True while corrupt books fail to answer, or are about to be replaced, which a leader's can't be. */
+  /**
+   * Whether corrupt books keep a unit from answering, or are about to be replaced, which is
+   * impossible on a leader.
+   */
   readonly areBooksCorrupt: boolean;
-  /** True if this server doesn't know all that the registry says of its groups. */
+  /**
+   * Whether this server's copy of the cluster registry is stale: one of its groups has long had a
+   * voter that it doesn't know.
+   */
   readonly isRegistryBehind: boolean;
 }
 
-/** A stall has a length, so servers can be compared by it. */
+/**
+ * Whether the problem is a stall of the disk or event loop. Stalls have a duration, by which
+ * servers can be compared.
+ */
 export function isStall(problem: HealthProblem | null): boolean {
   return problem === 'event loop stalled' || problem === 'disk stalled';
 }
 
-/** The time looked back on, STALL_LOOK_BACK_MS, is kept in this many parts. */
+/** Number of buckets in the ring buffer of stall times that covers STALL_LOOK_BACK_MS. */
 const PARTS = 15;
 const PART_MS = STALL_LOOK_BACK_MS / PARTS;
 
 /**
- * Judges whether this server may be relied on to lead. It is told of ticks and flushes as they
- * happen. So ticks that go on reveal a disk that hangs, and the first late tick reveals a process
- * that hung.
+ * Detects health problems that make this server unfit to lead. It observes ticks and log flushes: a
+ * flush that lasts across ticks shows a hung disk, and a late tick shows that the process hung.
  */
 export class Watchdog {
   readonly #stallLimitMs: number;
   #flushSinceMs: number | null = null;
   #wellFromMs = Number.NEGATIVE_INFINITY;
   #ailment: HealthProblem = 'event loop stalled';
-  /**
-   * Each part of the time looked back on has its longest stall in one array, and its number in the
-   * other.
-   */
+  /** Ring buffer with the longest stall in each time bucket. */
   readonly #stallMs = new Float64Array(PARTS);
+  /** The number of the time bucket that each slot of `#stallMs` currently holds. */
   readonly #part = new Float64Array(PARTS).fill(-1);
 
-  /** A stall of `stallLimitMs` or longer is an ailment. */
+  /** A stall of `stallLimitMs` or longer counts as a health problem. */
   constructor(stallLimitMs: number) {
     this.#stallLimitMs = stallLimitMs;
   }
 
   /**
-   * `clockErrorMs` is how far this server's clock is off that of its peers. The result is true if
-   * the event loop stood still until now.
+   * Checks for health problems, and returns whether the event loop has just stalled. `clockErrorMs`
+   * is this server's clock offset from its peers'.
    */
   tick(nowMs: number, clockErrorMs: number, symptoms: Symptoms): boolean {
     const { lateMs } = symptoms;
@@ -85,14 +91,14 @@ export class Watchdog {
     this.#flushSinceMs = null;
   }
 
-  /** What was wrong within the last UNHEALTHY_STEADY_MS, or null if nothing was. */
+  /** Returns the latest health problem within the last UNHEALTHY_STEADY_MS, or null. */
   problem(nowMs: number): HealthProblem | null {
     return nowMs < this.#wellFromMs ? this.#ailment : null;
   }
 
   /**
-   * The longest stall of event loop or disk within the last STALL_LOOK_BACK_MS, one under way
-   * included.
+   * Returns the longest stall of the event loop or disk within the last STALL_LOOK_BACK_MS,
+   * including one in progress.
    */
   stallMs(nowMs: number): number {
     const part = Math.floor(nowMs / PART_MS);

@@ -2,11 +2,15 @@ import type { HardState, LogPosition, SnapshotMark } from '../../../consensus/ty
 import type { UnitLog } from './unit-log.ts';
 
 /**
- * The writer and the reader of the log make the same checks, so a record that reads back and does
- * not fit is damage.
+ * Builds the error for a failed check. The log's writer and reader make the same checks, so a
+ * record that fails one when it is read back is corrupt.
  */
 type MakeError = (what: string) => Error;
 
+/**
+ * Throws unless an entry may be appended at `index`: without a gap, after the commit index, and
+ * with a term that doesn't decrease.
+ */
 export function checkEntry(unit: UnitLog, term: number, index: number, error: MakeError): void {
   const fail = (what: string) => error(`unit ${unit.id}: entry ${index} of term ${term} ${what}`);
   const { commit } = unit.hardState();
@@ -18,8 +22,8 @@ export function checkEntry(unit: UnitLog, term: number, index: number, error: Ma
 }
 
 /**
- * Entries reach the disk before or with a hard state that commits them. A term never falls, and a
- * vote never changes within its term.
+ * Throws unless `hard` may follow the unit's current hard state: it commits only existing entries,
+ * term and commit index never decrease, and a vote never changes within its term.
  */
 export function checkHardState(unit: UnitLog, hard: HardState, error: MakeError): void {
   const { term, vote, commit } = hard;
@@ -33,7 +37,7 @@ export function checkHardState(unit: UnitLog, hard: HardState, error: MakeError)
   }
 }
 
-/** Compaction drops only entries that are there, and what was compacted once never comes back. */
+/** Throws unless the unit's log has the entry at `mark`, up to which it is to be compacted. */
 export function checkCompacted(unit: UnitLog, mark: SnapshotMark, error: MakeError): void {
   const { index, term } = mark;
   const fail = (what: string) => error(`unit ${unit.id}: compaction to ${index} ${what}`);
@@ -43,7 +47,10 @@ export function checkCompacted(unit: UnitLog, mark: SnapshotMark, error: MakeErr
   if (term !== held) throw fail(`of term ${term} meets an entry of term ${held}`);
 }
 
-/** Copied books must be newer than what is committed, as the `reset` that follows them. */
+/**
+ * Throws unless a snapshot that is announced for installation is newer than the commit index. Index
+ * 0, which withdraws an announcement, always passes.
+ */
 export function checkInstalling(unit: UnitLog, books: LogPosition, error: MakeError): void {
   const { index, term } = books;
   const { commit } = unit.hardState();
@@ -53,8 +60,8 @@ export function checkInstalling(unit: UnitLog, books: LogPosition, error: MakeEr
 }
 
 /**
- * A reset never goes behind what is committed, since an older state must not replace a newer one
- * (openraft#531).
+ * Throws if resetting the log to a snapshot would go behind the commit index, and so replace a
+ * newer state by an older one (openraft#531).
  */
 export function checkReset(unit: UnitLog, mark: SnapshotMark, error: MakeError): void {
   const { index, term } = mark;

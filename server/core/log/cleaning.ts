@@ -1,20 +1,27 @@
 import type { UnitLog } from './unit-log.ts';
 
-/** A compressed segment is read in blocks of this size, however little of one is wanted. */
+/** The unit in which a compressed segment is read, however few bytes are wanted. */
 const BLOCK_BYTES = 64 << 10;
-/** Small entries cost far more than their bytes, and nobody is answered while a step lasts. */
+/**
+ * Maximum number of entries that one cleaning step copies. Small entries cost far more than their
+ * bytes, and a step blocks all requests.
+ */
 const STEP_ENTRIES_MAX = 384;
 const STEP_BLOCKS_MAX = 16;
 
-/** These entries of a unit lay in the segment. The next to be copied is the last. */
+/**
+ * One unit's live entries in the segment being cleaned, by descending offset, so that `pop` returns
+ * the next to copy.
+ */
 interface Share {
   readonly unit: UnitLog;
   readonly indexes: number[];
 }
 
 /**
- * Goes through the live entries of one segment in short steps. The entries of all units are taken as
- * they lie in the file, so that no part of it is read once for each unit.
+ * Segment cleaning, as in a log-structured store: iterates over one segment's live entries in short
+ * steps, so that they can be copied to the end of the log. It takes all units' entries in file
+ * order, so that no block is read once per unit.
  */
 export class Cleaning {
   readonly #segment: number;
@@ -23,7 +30,8 @@ export class Cleaning {
   constructor(segment: number, units: readonly UnitLog[]) {
     this.#segment = segment;
     this.#shares = units.map((unit) => {
-      // Entries that an earlier cleaning has copied lie between much newer ones.
+      // Sort by offset, because entries that an earlier cleaning has copied are stored among much
+      // newer ones.
       const offsetOf = (index: number) => unit.offsetIn(segment, index)!;
       return { unit, indexes: unit.indexesIn(segment).sort((a, b) => offsetOf(b) - offsetOf(a)) };
     });
@@ -33,7 +41,10 @@ export class Cleaning {
     return segment === this.#segment && this.#shares.length > 0;
   }
 
-  /** Copies entries until they have `maxBytes`, or fewer. `copy` gives the bytes of one. */
+  /**
+   * Copies the next entries, up to about `maxBytes`. The callback `copy` copies one entry and
+   * returns its size.
+   */
   step(maxBytes: number, copy: (unit: UnitLog, index: number) => number): void {
     const blocks = new Set<number>();
     for (let entries = 0, bytes = 0; entries < STEP_ENTRIES_MAX && bytes < maxBytes; entries += 1) {
@@ -55,7 +66,10 @@ export class Cleaning {
     return first;
   }
 
-  /** Passes over entries that were compacted or replaced since the cleaning began. */
+  /**
+   * Returns the offset of the unit's next entry to copy, or null. It skips entries that were
+   * compacted or truncated since the cleaning began.
+   */
   #nextOffset({ unit, indexes }: Share): number | null {
     for (; indexes.length > 0; indexes.pop()) {
       const offset = unit.offsetIn(this.#segment, indexes.at(-1)!);

@@ -18,26 +18,29 @@ import { decodeUnitState, encodeUnitState } from './unit-state.ts';
 import type { RecordPosition } from './write-buffer.ts';
 
 /**
- * The units and segments that the records of a log add up to. Recovery fills them record by record,
- * and later the log keeps them up to date.
+ * The in-memory state of the write-ahead log: each unit's entry positions, and the list of
+ * segments. Recovery builds it by replaying records, and `Log` then keeps it up to date.
  */
 export class Contents {
   readonly segments = new Segments();
   readonly #disk: Disk;
   readonly #units = new Map<number, UnitLog>();
   /**
-   * True while the newest segment holds only state records. Some of those may be missing, if a
-   * crash cut the segment's first flush short.
+   * Whether the newest segment contains only unit-state records. Some of these may then be missing,
+   * if a crash cut the segment's first flush short.
    */
   holdsOnlyStates = false;
-  /** If the segment being read follows a loss, its state records overrule what was read before. */
+  /**
+   * Whether the segment being replayed was begun after corruption. Its unit-state records then
+   * override what was read before.
+   */
   #afterRot = false;
 
   constructor(disk: Disk) {
     this.#disk = disk;
   }
 
-  /** The unit's log is created on first use. */
+  /** Returns the unit's log, creating it on first use. */
   unit(id: number): UnitLog {
     let unit = this.#units.get(id);
     if (unit === undefined) {
@@ -47,7 +50,7 @@ export class Contents {
     return unit;
   }
 
-  /** Only units that have records are listed, in ascending order. */
+  /** Returns the units that have records, in ascending order. */
   units(): UnitLog[] {
     return [...this.#units.values()].filter((unit) => unit.hasRecords).sort((a, b) => a.id - b.id);
   }
@@ -62,7 +65,10 @@ export class Contents {
     return this.units().map((unit) => ({ unit: unit.id, ...unit.end }));
   }
 
-  /** State records open each new segment, so that it can be read without the ones before. */
+  /**
+   * Returns a state record for every unit. These open each new segment, so that it can be read
+   * without the earlier ones.
+   */
   unitStates(): LogRecord[] {
     return this.units().map((unit) => {
       const { term, index } = unit.end;
@@ -78,8 +84,8 @@ export class Contents {
   }
 
   /**
-   * Takes in a record that was read back. The writer refuses a record that would not fit here, so a
-   * misfit is damage.
+   * Applies a record that was read back from disk. Throws `log_rotten` if it contradicts the
+   * earlier records, because the writer never writes such a record.
    */
   replay(head: RecordHead, position: RecordPosition, file: Uint8Array): void {
     const { type, term, index, kind, payloadBytes } = head;
@@ -118,7 +124,10 @@ export class Contents {
     }
   }
 
-  /** A state record must agree with the records read before it, unless some of those were lost. */
+  /**
+   * Applies a unit-state record. It must agree with the records read before it, unless corruption
+   * has destroyed some of them.
+   */
   #replayState(
     unit: UnitLog,
     lastIndex: number,
@@ -132,7 +141,10 @@ export class Contents {
       throw error(`unit ${unit.id}: its state contradicts the preceding records`);
   }
 
-  /** The result is null if no unit lacks an entry. */
+  /**
+   * Returns a corruption error if some unit needs an entry whose segment is gone, and null
+   * otherwise.
+   */
   missingEntry(): LogError | null {
     for (const unit of this.units()) {
       const index = unit.firstMissing();
@@ -146,7 +158,7 @@ export class Contents {
     return null;
   }
 
-  /** After a loss each unit keeps only the entries before its first missing one. */
+  /** Truncates each unit's log at its first missing entry, after corruption. */
   cutAtMissing(): void {
     for (const unit of this.units()) {
       const missing = unit.firstMissing();

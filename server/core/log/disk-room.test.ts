@@ -4,7 +4,7 @@ import { DiskRoom } from './disk-room.ts';
 
 const RESERVE_BYTES = 1_000;
 
-it('is low below the reserve and spent below half of it, and well again only with a quarter more', () => {
+it('is low below the reserve and spent below half of it, and healthy again only with a quarter more', () => {
   const disk = { free: 5_000, freeBytes: () => disk.free };
   const lines: string[] = [];
   const room = new DiskRoom(disk, RESERVE_BYTES, (level, text) => lines.push(`${level} ${text}`));
@@ -26,7 +26,7 @@ it('is low below the reserve and spent below half of it, and well again only wit
   ]);
 });
 
-it('is looked at once in a while only', () => {
+it('is checked only at intervals', () => {
   let looks = 0;
   const room = new DiskRoom({ freeBytes: () => (looks += 1) }, 0, () => {});
   for (let nowMs = 0; nowMs < 2 * DISK_ROOM_MS; nowMs += 5) room.step(nowMs);

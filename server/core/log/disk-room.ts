@@ -3,10 +3,10 @@ import { DISK_ROOM_MS } from '../limits.ts';
 import type { LogLine } from '../log-line.ts';
 
 /**
- * Watches the free space of the disk. With less than the reserve this server gives leadership away
- * if it can and proposes nothing. With less than half of it the server takes no entries either, so
- * that the rest stays for votes, marks and the books of what is applied. Checking once a second is
- * enough, since a second's entries are far smaller than the reserve.
+ * Monitors the disk's free space. Below the reserve (`isLow`), the server gives up leadership if it
+ * can, and proposes nothing. Below half of it (`isSpent`), it accepts no entries either, which
+ * leaves space for votes, durability markers and the write-back of applied entries. One check per
+ * second suffices, because a second's entries are far smaller than the reserve.
  */
 export class DiskRoom {
   readonly #disk: Pick<Disk, 'freeBytes'>;
@@ -22,15 +22,18 @@ export class DiskRoom {
     this.#log = log;
   }
 
-  /** Call this every step. The result says whether `isLow` has changed. */
+  /**
+   * Checks the free space if a check is due, and returns whether `isLow` has changed. Call it in
+   * every maintenance step.
+   */
   step(nowMs: number): boolean {
     if (nowMs < this.#dueMs) return false;
     this.#dueMs = nowMs + DISK_ROOM_MS;
     const freeBytes = this.#disk.freeBytes();
     this.#freeBytes = freeBytes;
     const reserveBytes = this.#reserveBytes;
-    // Free space must exceed the reserve by a quarter before the disk counts as well again, or
-    // leadership would go to and fro.
+    // Hysteresis: free space must exceed the reserve by a quarter before the disk counts as healthy
+    // again, or leadership would flap.
     const isLow = freeBytes < reserveBytes * (this.#isLow ? 1.25 : 1);
     if (isLow === this.#isLow) return false;
     this.#isLow = isLow;
@@ -47,7 +50,7 @@ export class DiskRoom {
     return this.#isLow;
   }
 
-  /** So much is free beyond the reserve. */
+  /** Free space beyond the reserve. Negative if the reserve is in use. */
   get spareBytes(): number {
     return this.#freeBytes - this.#reserveBytes;
   }

@@ -1,14 +1,21 @@
 import type { Segments } from './segments.ts';
 
 /**
- * Entries that a unit has dropped stay in their segments until these are removed. This tells which
- * segments may have them: none after the one with the record that dropped them.
+ * Tracks which log segments may still physically contain a unit's dropped entries, so that erased
+ * data can be purged. Dropped entries stay on disk until their segment is removed, but are in no
+ * segment after the one whose record dropped them.
  */
 export class Drops {
-  /** All entries were dropped in this segment, because the replica was deleted; 0 if never. */
+  /**
+   * The segment whose record dropped all entries because the replica was deleted. 0 if that never
+   * happened.
+   */
   emptiedIn = 0;
   readonly #segments: Segments;
-  /** The entries up to `index` were dropped in `segment`. Both ascend. */
+  /**
+   * Each item says that a record in `segment` dropped the entries up to `index`. Both fields
+   * ascend.
+   */
   #drops: { readonly segment: number; index: number }[] = [];
 
   constructor(segments: Segments) {
@@ -29,7 +36,10 @@ export class Drops {
     this.emptiedIn = this.#segments.newest;
   }
 
-  /** The records of the segment `from` were in part written again, into the newest one. */
+  /**
+   * Accounts for records of segment `from` having been rewritten into the newest segment, during
+   * recovery.
+   */
   rewritten(from: number): void {
     const { newest } = this.#segments;
     this.#drops = this.#drops.map((drop) =>
@@ -38,7 +48,10 @@ export class Drops {
     if (this.emptiedIn >= from) this.emptiedIn = newest;
   }
 
-  /** No later segment has an entry up to `index`. The result is null until those are dropped. */
+  /**
+   * Returns the last segment that may contain an entry up to `index`, or null if those entries have
+   * not been dropped yet.
+   */
   lastSegmentWith(index: number): number | null {
     return this.#drops.find((drop) => drop.index >= index)?.segment ?? null;
   }

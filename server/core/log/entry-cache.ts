@@ -1,27 +1,29 @@
 import type { Entry } from '../../../consensus/types.ts';
 
-/** The part of a unit that the cache tells what it no longer holds. */
+/** A unit's log, as the receiver of the entry cache's evictions. */
 export interface CachedUnit {
-  /** The cache calls this in the order of `add`, also for entries that were truncated meanwhile. */
+  /**
+   * Called when the cache evicts an entry: in the order of `add`, and also for entries that were
+   * truncated meanwhile.
+   */
   forget(entry: Entry): void;
 }
 
-/** Each entry takes about this much memory beside its payload. */
+/** Approximate memory of a cached entry, beyond its payload. */
 const ENTRY_OVERHEAD_BYTES = 512;
 
 /**
- * The cache holds recent entries of all units, and drops the oldest first once they take more than
- * the limit. An entry that is not on disk yet is never dropped, because nothing else holds it.
+ * A size-limited FIFO cache of all units' recent log entries. An entry that is not yet on disk is
+ * never evicted, because nothing else holds it.
  */
 export class EntryCache {
   readonly #limitBytes: number;
   #queue: { readonly unit: CachedUnit; readonly entry: Entry }[] = [];
-  /** The queue's oldest entry is at this index. */
+  /** Index of the oldest cached entry in `#queue`. */
   #head = 0;
-  /**
-   * Entries dropped, and entries known to be on disk, are both counted since the start.
-   */
+  /** Number of entries evicted since startup. */
   #dropped = 0;
+  /** Number of entries added since startup that are known to be on disk. */
   #durable = 0;
   #bytes = 0;
 
@@ -29,7 +31,7 @@ export class EntryCache {
     this.#limitBytes = limitBytes;
   }
 
-  /** This counts all entries ever added, dropped ones too. */
+  /** Number of entries ever added, including evicted ones. */
   get added(): number {
     return this.#dropped + this.#queue.length - this.#head;
   }
@@ -44,7 +46,7 @@ export class EntryCache {
     this.#trim();
   }
 
-  /** The caller says here that the first `count` entries ever added are on disk. */
+  /** Records that the first `count` entries ever added are on disk, so that they may be evicted. */
   markDurable(count: number): void {
     this.#durable = count;
     this.#trim();
@@ -58,8 +60,7 @@ export class EntryCache {
       this.#bytes -= entry.payload.length + ENTRY_OVERHEAD_BYTES;
       unit.forget(entry);
     }
-    // The queue is cut only when half of it is dropped entries: cutting after each one would copy
-    // too much.
+    // Shrink the array only when half of it is evicted entries, to amortize the copying.
     if (this.#head > 1024 && this.#head * 2 > this.#queue.length) {
       this.#queue = this.#queue.slice(this.#head);
       this.#head = 0;

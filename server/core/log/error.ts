@@ -1,12 +1,13 @@
 import { EvenkeelError } from '../error.ts';
 
 /**
- * - `log_rotten`: bytes that were once durable read back wrong. At start the log keeps what lies
- * before them (`Log.rot`), and throws this only if nothing tells what the server has promised.
- * Later the process must stop and start again.
- * - `log_foreign`: the log is intact, but another server's.
- * - `log_failed`: a write or sync failed earlier. What is on disk is unknown, so the process must
- * stop.
+ * The failures of the write-ahead log:
+ * - `log_rotten`: data that was durable is corrupt. At startup the log keeps the intact prefix
+ *   (`Log.corruption`), and throws only if the server's votes are unknown. If it is found later,
+ *   the process must restart.
+ * - `log_foreign`: the log is intact, but belongs to another server.
+ * - `log_failed`: an earlier write or sync failed. The disk's content is unknown, so the process
+ *   must stop.
  */
 export type LogErrorCode = 'log_rotten' | 'log_foreign' | 'log_failed';
 
@@ -22,7 +23,7 @@ export function corrupt(segment: string, offset: number, what: string, cause?: u
   return new LogError('log_rotten', message, { cause });
 }
 
-/** A failed check is a caller's mistake or a bug of ours, never a fault of the disk. */
+/** Asserts an invariant of the log. A failure is a bug, never a disk fault. */
 export function check(holds: boolean, what: string): asserts holds {
   if (!holds) throw new Error(`log: ${what}`);
 }

@@ -11,17 +11,21 @@ import { checkIdentity, decodeHeader, type SegmentHeader } from './header.ts';
 
 interface FoundSegments {
   /**
-   * These headers belong to the segments that make up the log, oldest first. If one does not follow
-   * the one before it, segments between them are lost.
+   * Headers of the segments that make up the log, oldest first. If a header doesn't name the one
+   * before it in this list, the segments between them are lost.
    */
   readonly headers: readonly SegmentHeader[];
   readonly numbers: readonly number[];
-  /** The newest files are listed here if crashes cut their creation short. */
+  /** Numbers of the newest segment files whose creation a crash cut short. */
   readonly unfinished: readonly number[];
-  /** An error here says that the newest segment's header is damaged. */
+  /** The error if the newest segment's header is corrupt, or null. */
   readonly rot: LogError | null;
 }
 
+/**
+ * Lists the segment files and reads their headers. Throws `log_foreign` if one belongs to another
+ * server.
+ */
 export function findSegments(disk: Disk, identity: LogIdentity): FoundSegments {
   const numbers = disk
     .list()
@@ -48,7 +52,10 @@ export function findSegments(disk: Disk, identity: LogIdentity): FoundSegments {
   return { headers: chainOf(valid), numbers, unfinished, rot };
 }
 
-/** Blocks that the disk can't read come back as zeros, which are never a valid record. */
+/**
+ * Reads the first `length` bytes of a file. Unreadable blocks are returned as zeros, which are
+ * never a valid record.
+ */
 export function readSkippingBadBlocks(disk: Disk, name: string, length: number): Uint8Array {
   try {
     return disk.read(name, 0, length);
@@ -66,15 +73,15 @@ export function readSkippingBadBlocks(disk: Disk, name: string, length: number):
 }
 
 /**
- * The chain is followed backwards, since each segment names the one before it: after a loss that
- * need not be the next lower number.
+ * Returns the headers that form the log, oldest first. It follows the links backwards from the
+ * newest, because after corruption a segment's predecessor need not have the next lower number.
  */
 function chainOf(valid: ReadonlyMap<number, SegmentHeader>): SegmentHeader[] {
   const descending = [...valid.keys()].sort((a, b) => b - a);
   const chain: SegmentHeader[] = [];
   let next = Number.POSITIVE_INFINITY;
   for (const segment of descending) {
-    // If the segment before is lost, the next older ones may still be of use.
+    // If the predecessor is lost, older segments may still be usable.
     const wanted = valid.has(next) ? next : Math.min(next, segment);
     if (segment !== wanted) continue;
     const header = valid.get(segment)!;

@@ -1,35 +1,37 @@
 /**
- * The log on disk. All numbers are little-endian; u53 is a u64 below 2^53.
+ * The on-disk format of the write-ahead log. All numbers are little-endian; u53 is a u64 below
+ * 2^53.
  *
- * A segment file has these parts:
+ * A segment file contains, by byte offset:
+ * - 0: the header block (header.ts)
+ * - 4096 and 8192: slots 0 and 1 for durability markers (mark.ts)
+ * - 12288: records (record.ts), each a multiple of 8 bytes, then zeros
  *
- *     0      header block (header.ts)
- *     4096   mark slot 0  (mark.ts)
- *     8192   mark slot 1
- *     12288  records (record.ts), each a multiple of 8 bytes, then zeros
+ * Each flush starts at a new block, so no write touches a block with durable records, and a torn
+ * sector can spoil only its own flush.
  *
- * Each flush begins at a new block, so that no write ever touches a block that holds durable
- * records: a sector that a power loss tears can spoil nothing but the flush it belongs to.
+ * Each record's CRC-32 is seeded with the previous record's. A segment's first record is seeded
+ * with the CRC of its header, which holds the end and last CRC of the previous segment. The whole
+ * log is thus one checksum chain, in which a moved, lost or stale record is detected. There is no
+ * SHA-256 on top, because it would slow the logic thread.
  *
- * Each record's CRC-32 is seeded with the one before it. The first record of a segment is seeded
- * with the CRC of the segment's header, which holds the end and the last CRC of the segment before.
- * So the log is one chain: a record that was moved, lost or left over from another time does not
- * fit. Segments have no SHA-256 on top of this, because it would hold up the logic thread.
+ * A segment starts with the state of every unit (unit-state.ts), so it can be read without earlier
+ * segments, which are removed once no unit needs their entries. Terms and votes are also stored in
+ * a separate file (votes.ts).
  *
- * A segment begins with the state of every unit (unit-state.ts), so it can be read without the
- * segments before it, which are removed once nobody needs their entries. Terms and votes are in a
- * file of their own too (votes.ts).
+ * Reserved for later versions: record types from 9 on, record flags (bit 0: the payload is lz4),
+ * and marker flags from bit 1. This version refuses whatever it doesn't know.
  *
- * There is room for more record types from 9 on, record flags (bit 0: payload is lz4), and mark
- * flags from bit 1. Whatever this version does not know, it refuses.
- *
- * Records are written plain. The disk may compress a segment once it is full, and still shows the
- * log these same bytes (server/system/files/compressed-segment.ts).
+ * Records are written uncompressed. The disk may compress a full segment transparently
+ * (server/system/files/compressed-segment.ts).
  */
 
-/** A log carries the identity of its server, so that no other server can take it for its own. */
+/**
+ * The owner of a log, stored in each segment header so that no other server can use the log by
+ * mistake.
+ */
 export interface LogIdentity {
-  /** The id has 32 hexadecimal digits. */
+  /** 32 hexadecimal digits. */
   readonly clusterId: string;
   readonly server: number;
   readonly zone: string;
@@ -37,46 +39,58 @@ export interface LogIdentity {
 }
 
 export const LOG_FORMAT_VERSION = 3;
-/** Compressed segments bear this number, so no plain format may ever take it. */
+/**
+ * The format version in the header of a compressed segment. No uncompressed format may ever use
+ * this number.
+ */
 export const COMPRESSED_FORMAT_VERSION = 4;
 
 /**
- * Today's disks write a block in one piece, so data that must not be torn together lies in
+ * Size of a disk block, the unit of atomic writes. Data that must not be torn together is stored in
  * different blocks.
  */
 export const BLOCK_BYTES = 4096;
 export const MARK_OFFSETS = [BLOCK_BYTES, 2 * BLOCK_BYTES] as const;
 export const RECORDS_OFFSET = 3 * BLOCK_BYTES;
 
-/** No entry comes near this size, so a greater length in a record is damage, not data. */
+/**
+ * Maximum payload of a log record. No entry comes near it, so a larger length is treated as
+ * corruption.
+ */
 export const PAYLOAD_BYTES_MAX = 16 << 20;
 
 /**
- * A flush of at most SMALL_FLUSH_BYTES that extends the file also writes zeros up to the next
- * multiple of ZERO_FILL_BYTES. The next flushes then change no file size, which makes a sync a
- * third faster. For large flushes the zeros would cost more than they save.
+ * Largest flush that preallocates: if it extends the file, it also writes zeros up to the next
+ * multiple of ZERO_FILL_BYTES. The next flushes then don't change the file size, which makes a sync
+ * a third faster. For larger flushes the zeros would cost more than they save.
  */
 export const SMALL_FLUSH_BYTES = 64 << 10;
 export const ZERO_FILL_BYTES = 512 << 10;
 
-/** One read of neighbouring entries fetches at most this much, unless a single record is larger. */
+/**
+ * Maximum size of one disk read that fetches neighbouring entries, unless a single record is
+ * larger.
+ */
 export const READ_SPAN_BYTES = 1 << 20;
-/** Entries further apart than this are read one by one. */
+/** Largest gap between two entries on disk that are still fetched in one read. */
 export const READ_GAP_BYTES = 16 << 10;
 
 export function segmentName(segment: number): string {
   return `log-${String(segment).padStart(8, '0')}.seg`;
 }
 
-/** The result is null if the file is not a segment. */
+/** Returns the segment number in a file name, or null if the file is not a segment. */
 export function segmentOfName(name: string): number | null {
   const match = /^log-(\d{8,})\.seg$/.exec(name);
   return match ? Number(match[1]) : null;
 }
 
-/** This is where a log or a segment ends: the next record goes to `offset`, seeded with `chain`. */
+/**
+ * The end of a log or segment: the offset after its last record, and the CRC (`chain`) that seeds
+ * the next record.
+ */
 export interface LogEnd {
-  /** The number is 0 while there is no segment. */
+  /** The segment's number, or 0 while the log has no segment. */
   readonly segment: number;
   readonly offset: number;
   readonly chain: number;
@@ -85,7 +99,7 @@ export interface LogEnd {
 export type LogPlace = Pick<LogEnd, 'segment' | 'offset'>;
 export const LOG_START: LogPlace = { segment: 0, offset: 0 };
 
-/** Each flush begins at a new block; `offset` is where the record before it ends. */
+/** Rounds `offset` up to a block boundary, where the next flush starts. */
 export function nextBlock(offset: number): number {
   return Math.ceil(offset / BLOCK_BYTES) * BLOCK_BYTES;
 }
@@ -95,7 +109,10 @@ export function setU53(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, Math.floor(value / 2 ** 32), true);
 }
 
-/** A number above 2^53 comes back inexact, so use the result only if the checksum over it holds. */
+/**
+ * Reads a little-endian u64 as a number. Values above 2^53 are inexact, so use the result only if
+ * its checksum is valid.
+ */
 export function getU53(view: DataView, at: number): number {
   return view.getUint32(at + 4, true) * 2 ** 32 + view.getUint32(at, true);
 }

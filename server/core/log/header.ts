@@ -11,11 +11,14 @@ import {
   viewOf,
 } from './format.ts';
 
-/** The header uses this much of its block; the last four bytes are its CRC. */
+/** Bytes that a segment header uses of its block. The last 4 are its CRC. */
 export const HEADER_BYTES = 128;
 const CRC_AT = HEADER_BYTES - 4;
 const ZONE_AT = 40;
-/** This number is 0 in a plain segment. */
+/**
+ * Offset in the header of a compressed segment's original size. The field is 0 in an uncompressed
+ * segment.
+ */
 const PLAIN_BYTES_AT = 96;
 export const ZONE_BYTES_MAX = 32;
 const MAGIC = new TextEncoder().encode('evenkeel');
@@ -25,17 +28,15 @@ const AFTER_CORRUPTION = 1;
 export interface SegmentHeader {
   readonly identity: LogIdentity;
   readonly segment: number;
-  /** This is where the segment before this one ends; the first segment names segment 0. */
+  /** The end of the previous segment. The first segment names segment 0. */
   readonly previous: LogEnd;
-  /**
-   * Records behind `previous` were lost. Without a loss `segment` is the previous number plus one.
-   */
+  /** Whether corruption has destroyed records after `previous`. */
   readonly afterCorruption: boolean;
-  /** The segment's first record is seeded with this CRC. */
+  /** The header's CRC, which seeds the CRC of the segment's first record. */
   readonly chain: number;
 }
 
-/** The result fills the header block of a segment. */
+/** Returns the header block of a new segment. */
 export function encodeHeader(
   identity: LogIdentity,
   segment: number,
@@ -68,7 +69,7 @@ export function headerChain(header: Uint8Array): number {
   return viewOf(header).getUint32(CRC_AT, true);
 }
 
-/** The result is null if the bytes are not a header. */
+/** Parses a segment header. Returns null if its magic or checksum is wrong. */
 export function decodeHeader(bytes: Uint8Array): SegmentHeader | null {
   if (bytes.length < HEADER_BYTES) return null;
   const view = viewOf(bytes);
@@ -95,8 +96,8 @@ export function decodeHeader(bytes: Uint8Array): SegmentHeader | null {
 }
 
 /**
- * Gives the header of the compressed form of a segment. It is valid but of another format, so a
- * release that can't read the file refuses the log, and does not take it for a rotten one.
+ * Returns the header for a segment's compressed form. It is valid but has another format version,
+ * so a release that can't read the file refuses the log instead of treating it as corrupt.
  */
 export function compressedHeader(plain: Uint8Array, plainBytes: number): Uint8Array {
   if (decodeHeader(plain) === null) throw new LogError('log_rotten', 'bad header');
@@ -108,18 +109,24 @@ export function compressedHeader(plain: Uint8Array, plainBytes: number): Uint8Ar
   return bytes;
 }
 
-/** Gives the size that a compressed segment had, or null if the bytes are not the header of one. */
+/**
+ * Returns a compressed segment's original size, or null if `header` is not the header of a
+ * compressed segment.
+ */
 export function plainBytesOf(header: Uint8Array): number | null {
   if (decodeHeader(header)?.identity.formatVersion !== COMPRESSED_FORMAT_VERSION) return null;
   return getU53(viewOf(header), PLAIN_BYTES_AT);
 }
 
-/** The segment's first record goes here. */
+/** Returns the position and CRC seed of the segment's first record. */
 export function recordsStart(header: SegmentHeader): LogEnd {
   return { segment: header.segment, offset: RECORDS_OFFSET, chain: header.chain };
 }
 
-/** A log that another server, cluster, zone or format version wrote is refused. */
+/**
+ * Throws `log_foreign` if the segment was written by another cluster, server or zone, or in another
+ * format version.
+ */
 export function checkIdentity(name: string, found: LogIdentity, own: LogIdentity): void {
   if (describe(found) === describe(own)) return;
   throw new LogError(

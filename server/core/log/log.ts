@@ -1,29 +1,6 @@
 /**
- * All Raft groups of a server share one write-ahead log, so that one sync serves them all. Records
- * of all units are interleaved in segment files. In memory each unit has the positions of its own
- * entries (unit-log.ts), which is what consensus reads. An appended record shows at once, and is
- * durable after the next `flush`. The comment on `Log` lists the caller's duties.
- *
- * The design turns on telling two kinds of damage apart. A crash tears the last flush: nobody was
- * told of those records, and they may be dropped. Corruption, here called rot, hits records that
- * were acknowledged, and to drop those in silence could undo a commit. So records are chained by
- * their CRCs, no flush writes into a block that holds durable records, and each flush writes a mark
- * that says how far the log was durable (mark.ts). A bad record below the mark is rot, and one
- * above it is a torn tail.
- *
- * After rot the log keeps what lies before the damage. A unit that may have lost entries is marked
- * as recovering, and votes for no log that may lack them until it has them again
- * (consensus/recover.ts). Terms and votes are also kept in a file of their own, three times over
- * (votes.ts), so that rot takes back no vote.
- *
- * Each segment begins with the state of all units, and so can be read without those before it.
- * Segments are removed oldest first, once no unit needs their entries. When the log has grown to
- * more than twice its live bytes, the live entries of the oldest segment are copied to the end, so
- * that an idle unit does not hold on to old files (cleaning.ts). A purge does the same at once, to
- * get rid of entries with notes that were erased.
- *
- * The log uses nothing but `Disk`, which lets the simulator tear and corrupt its files. Read
- * format.ts for the layout, writer.ts for the order of writes, and recovery.ts for the start.
+ * The write-ahead log (WAL) that all Raft groups of a server share, with group commit. README.md in
+ * this folder explains the design.
  */
 import { encodeMembership } from '../../../consensus/membership.ts';
 import type { Entry, HardState, LogPosition, SnapshotMark } from '../../../consensus/types.ts';
@@ -55,35 +32,37 @@ export { LOG_FORMAT_VERSION, type LogIdentity } from './format.ts';
 export { UnitLog } from './unit-log.ts';
 
 export interface LogOptions {
-  /**
-   * A flush that would make a segment larger than this starts the next one. The default is 64 MiB.
-   */
+  /** Maximum size of a segment file. The default is 64 MiB. */
   readonly segmentBytes: number;
-  /** Recent entries of all units may take this much memory. The default is 32 MiB. */
+  /** Memory limit of the cache of all units' recent entries. The default is 32 MiB. */
   readonly cacheBytes: number;
-  /** Without peers that could have its entries, a torn last flush leaves no unit in doubt. */
+  /**
+   * Whether other servers may have this log's entries. Only then does a torn last flush leave its
+   * units with an unconfirmed log tail.
+   */
   readonly hasPeers?: boolean;
 }
 
 /**
- * Segments are cleaned only once the log exceeds twice its live bytes by more than this many
- * segments.
+ * Slack, in segments, by which the log may exceed twice its live bytes before old segments are
+ * cleaned.
  */
 const SLACK_SEGMENTS = 2;
 const NO_PAYLOAD = new Uint8Array(0);
 
 /**
- * The write-ahead log of one server is shared by its units. The caller has three duties:
- *
- * 1. After `open`, flush and wait before answering anybody: what was read back may not be durable
- * until then.
- * 2. Say nothing that rests on a record before the flush that covers it is done.
- * 3. After any error stop the process. A second try could sync what the first one lost (C139).
+ * A server's write-ahead log, shared by all its units so that one sync serves them all. An appended
+ * record is visible at once, and durable after the next `flush`. The caller must:
+ * 1. flush after `open` and wait before responding to anyone, because what was read back may not be
+ *    durable yet;
+ * 2. send nothing that depends on a record before the flush that covers it has completed;
+ * 3. stop the process after any error, because a retried sync could succeed although the data was
+ *    lost.
  */
 export class Log {
   /**
-   * If this is not null, durable records were found damaged at start. The log kept what lay before
-   * them, and units that may lack entries are recovering.
+   * The corruption of durable records that was found at startup, or null. The log has kept the
+   * intact prefix, and units that may be missing entries are `recovering`.
    */
   readonly rot: LogError | null;
   readonly #disk: Disk;
@@ -94,10 +73,10 @@ export class Log {
   readonly #cache: EntryCache;
   readonly #remover: SegmentRemover;
   readonly #segmentBytes: number;
-  /** While this is true, no segment is known to be durable. */
+  /** Whether the log had no durable segment when it was opened. */
   readonly #isNew: boolean;
   /**
-   * The next flush writes these entries to another place; until then they are served from memory.
+   * Entries that the next flush rewrites at a new position. They are served from memory until then.
    */
   #relocated: { readonly unit: UnitLog; readonly entry: Entry }[] = [];
   #cleaning: Cleaning | null = null;
@@ -105,13 +84,19 @@ export class Log {
   #votesChanged = false;
   #announcesBooks = false;
   #flushes = 0;
-  /** The last flush ended in this segment, so only a repair after rot writes to an earlier one. */
+  /**
+   * The segment in which the last flush ended. Earlier segments are full, and only a repair after
+   * corruption writes to them.
+   */
   #flushedSegment = 0;
-  /** The disk has been told to compress the segments before this one. */
+  /** Segments below this number have been handed to the disk for compression. */
   #compressedBefore = 0;
-  /** The segments up to this one must go, however few dead bytes they have. */
+  /** Segments up to this number must be removed, however many live bytes they have. */
   #purgeThrough = 0;
-  /** The log is durable up to here, in a segment that the votes file names. */
+  /**
+   * The log's durable end as of the last completed flush, or from the votes file before the first.
+   * The votes file records its segment.
+   */
   #named: LogPlace;
 
   private constructor(disk: Disk, identity: LogIdentity, options: LogOptions) {
@@ -148,36 +133,36 @@ export class Log {
   }
 
   /**
-   * Opening reads the whole log back. A torn tail is left out, and the first flush overwrites it.
-   * If durable bytes are damaged, `rot` says so. It throws `log_rotten` if nothing tells what this
-   * server has promised, and `log_foreign` if the log is another server's; neither changes anything
-   * on disk.
+   * Opens the log and replays all of it. A torn tail is dropped, and overwritten by the first
+   * flush. Corrupt durable data is reported in `corruption`. Throws `log_rotten` if the server's
+   * votes are unknown, and `log_foreign` if the log belongs to another server; neither changes the
+   * disk.
    */
   static open(disk: Disk, identity: LogIdentity, options: LogOptions): Log {
     return new Log(disk, identity, options);
   }
 
   /**
-   * True means that there was nothing to read back: the server is new, or its log was deleted with
-   * all that it had promised.
+   * Whether there was nothing to read back: the server is new, or its log was deleted together with
+   * its votes.
    */
   get wasEmpty(): boolean {
     return this.#isNew && this.#votes.found === null;
   }
 
-  /** The unit's log is created on first use. */
+  /** Returns the unit's log, creating it on first use. */
   unit(id: number): UnitLog {
     return this.#contents.unit(id);
   }
 
-  /** The result holds the units that have records, in ascending order. */
+  /** Returns the units that have records, in ascending order. */
   units(): number[] {
     return this.#contents.units().map(({ id }) => id);
   }
 
   /**
-   * Entries are buffered until the next flush. An index that the unit has already drops all entries
-   * from there on.
+   * Appends entries, buffered until the next flush. An entry at an existing index truncates the
+   * unit's log from there.
    */
   append(unitId: number, entries: readonly Entry[]): void {
     this.#checkUsable();
@@ -193,8 +178,8 @@ export class Log {
   }
 
   /**
-   * The hard state is buffered until the next flush; on disk it follows the entries appended before
-   * it.
+   * Stores a Raft hard state, buffered until the next flush. On disk it follows the entries
+   * appended before it.
    */
   setHardState(unitId: number, hardState: HardState): void {
     this.#checkUsable();
@@ -206,9 +191,8 @@ export class Log {
   }
 
   /**
-   * Drops the unit's entries up to `mark.index`: the caller says that its books hold them,
-   * checkpointed and synced. Readers miss the entries at once; on disk they are gone once a flush
-   * is done, and a crash before that may bring them back.
+   * Drops the unit's entries up to `mark.index`, which its books must hold durably. Readers see the
+   * change at once, but a crash before the next flush may bring the entries back.
    */
   compact(unitId: number, mark: SnapshotMark): void {
     this.#checkUsable();
@@ -219,9 +203,9 @@ export class Log {
   }
 
   /**
-   * Announces that books copied from another replica are about to replace the unit's. Only after
-   * the next flush may they come into force, while the log is not yet `reset` to them. Index 0 says
-   * that the announced books do not come.
+   * Records that a snapshot at the position `books` is about to replace the unit's books. It may be
+   * activated only after the next flush, and is followed by `reset`. Index 0 withdraws the
+   * announcement.
    */
   setInstalling(unitId: number, books: LogPosition): void {
     this.#checkUsable();
@@ -235,8 +219,8 @@ export class Log {
   }
 
   /**
-   * Drops all entries because a durable state at `mark` has replaced the unit's books; the log then
-   * starts after `mark`. Readers see the change at once, the disk has it with the next flush.
+   * Drops all the unit's entries and restarts its log after `mark`, because a durable snapshot has
+   * replaced its books. Readers see the change at once; it is durable with the next flush.
    */
   reset(unitId: number, mark: SnapshotMark): void {
     this.#checkUsable();
@@ -246,15 +230,16 @@ export class Log {
     unit.reset(mark);
   }
 
-  /** The caller has proof that the flush which left the unit in doubt was durable. */
+  /**
+   * Marks a unit with an unconfirmed log tail as `recovering`, given proof that the flush which
+   * looked torn had been durable.
+   */
   confirmLoss(unitId: number): void {
     this.unit(unitId).recovering = true;
     this.#votesChanged = true;
   }
 
-  /**
-   * The caller says here that the unit has again all entries that it may ever have acknowledged.
-   */
+  /** Ends the unit's recovery: it again has all entries that it may ever have acknowledged. */
   finishRecovery(unitId: number): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
@@ -265,8 +250,8 @@ export class Log {
   }
 
   /**
-   * Notes that this server's copy of the unit is to be deleted, and how far its log went. Nothing of
-   * the copy may go before the next flush is done.
+   * Records that this server's replica of the unit is to be deleted, and how far its log went.
+   * Nothing of the replica may be deleted before the next flush completes.
    */
   noteDeletion(unitId: number): void {
     this.#checkUsable();
@@ -278,7 +263,10 @@ export class Log {
     this.#votesChanged = true;
   }
 
-  /** Drops all entries of a unit that is recovering: the votes file must know how far they went. */
+  /**
+   * Drops all entries of a unit. It must be `recovering`, so that the votes file remembers how far
+   * they went.
+   */
   empty(unitId: number): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
@@ -289,7 +277,10 @@ export class Log {
     unit.empty();
   }
 
-  /** The unit gets a new copy. The old one must be gone durably, its entries and its books. */
+  /**
+   * Records that this server gets a new replica of a unit whose replica it had deleted. The old
+   * entries and books must be durably gone.
+   */
   noteReturn(unitId: number): void {
     this.#checkUsable();
     this.unit(unitId).copy = 'returning';
@@ -297,9 +288,9 @@ export class Log {
   }
 
   /**
-   * While the log is more than twice as large as its live bytes, this copies up to about `maxBytes`
-   * of live entries out of the oldest segment, so that an idle unit does not keep old segments alive.
-   * The result says whether there is something to flush.
+   * Runs one step of segment cleaning, if the log is being purged or is over twice as large as its
+   * live bytes. It copies up to about `maxBytes` of live entries from the oldest segment to the
+   * end, so that an idle unit doesn't pin old segments. Returns whether a flush is needed.
    */
   cleanSegments(maxBytes: number): boolean {
     this.#checkUsable();
@@ -313,14 +304,17 @@ export class Log {
     return true;
   }
 
-  /** Has `cleanSegments` remove all segments up to this one, even if it is the newest. */
+  /**
+   * Makes `cleanSegments` remove all segments up to `segment`, even the newest, to get erased data
+   * off the disk.
+   */
   purge(segment: number): void {
     if (segment <= this.#purgeThrough) return;
     this.#checkUsable();
     this.#purgeThrough = segment;
     if (segment < this.#contents.segments.newest) return;
     this.#beginSegment(false);
-    // A segment with nothing but the states of the units looks as if a crash had cut it short.
+    // Add a record, because a segment with only unit states looks as if a crash had cut it short.
     const unit = this.#contents.units()[0]!;
     this.#addHardState(unit, unit.hardState());
   }
@@ -329,17 +323,20 @@ export class Log {
     return this.#purgeThrough > 0 && this.#contents.segments.oldest <= this.#purgeThrough;
   }
 
-  /** True if the files of all segments up to this one are durably gone. */
+  /** Whether the files of all segments up to `segment` are durably deleted. */
   isPurged(segment: number): boolean {
     return this.#remover.hasRemoved(segment);
   }
 
-  /** No later segment has entries of a replica that was deleted. */
+  /** The last segment that may contain entries of a deleted replica, or 0. */
   get emptiedIn(): number {
     return this.#contents.emptiedIn;
   }
 
-  /** True if the log has grown well beyond the size at which its cleaning began. */
+  /**
+   * Whether segment cleaning is falling behind: the log has grown well beyond the size at which it
+   * starts.
+   */
   get isCleaningLate(): boolean {
     return this.#contents.segments.needsCleaning(2 * SLACK_SEGMENTS * this.#segmentBytes);
   }
@@ -353,7 +350,9 @@ export class Log {
       this.#disk.compress?.(segmentName(segment));
   }
 
-  /** An existing log needs a flush right after it was opened. */
+  /**
+   * Whether anything is not yet durable. That is always so right after an existing log was opened.
+   */
   get needsFlush(): boolean {
     return !this.#buffer.empty || !this.#writer.opened || this.#votesChanged;
   }
@@ -362,20 +361,21 @@ export class Log {
     return this.#writer.busy;
   }
 
-  /** Units that damage may have cost entries which they have acknowledged, in ascending order. */
+  /** The units that may have lost acknowledged entries through corruption, in ascending order. */
   get recovering(): readonly UnitLog[] {
     return this.#contents.units().filter(({ recovering, copy }) => recovering && copy === 'here');
   }
 
-  /** The size includes what is still buffered. */
+  /** Size of the log, including records that are still buffered. */
   get bytes(): number {
     return this.#contents.segments.bytes;
   }
 
   /**
-   * How far the log is durable, as a number that never falls, not even by a restart: peers
-   * recognise an older copy of the log by it. The number is 0 while a unit recovers, and after
-   * damage until the log has begun a new segment; nothing is promised meanwhile.
+   * The position up to which the log is durable, as a number that never decreases, even across
+   * restarts. Peers use it to detect a log that was restored from an older copy. It is 0, which
+   * promises nothing, while a unit is recovering, and after corruption until a new segment has
+   * begun.
    */
   get durableEnd(): number {
     const { segment, offset } = this.#writer.end;
@@ -384,33 +384,38 @@ export class Log {
   }
 
   /**
-   * Peers may hold this much of `durableEnd` against the next start. A new segment can be cut off
-   * without a trace until the votes file names it, and nothing in it is acknowledged before that.
+   * The part of `durableEnd` that peers may expect this log to have after a restart. It excludes a
+   * new segment until the votes file records it, because the segment could vanish undetected before
+   * that. Nothing in such a segment has been acknowledged.
    */
   get promisedEnd(): number {
     const isNamed = this.#writer.end.segment === this.#named.segment;
     return Math.min(this.durableEnd, isNamed ? Number.POSITIVE_INFINITY : numberOf(this.#named));
   }
 
-  /** Only flushes since the start are counted. */
+  /** Number of flushes since startup. */
   get flushes(): number {
     return this.#flushes;
   }
 
-  /** The caller promises to flush again soon after the flush under way, or to withdraw this. */
+  /**
+   * Promises another flush soon after the current one, which then skips its closing durability
+   * marker. Call `withdrawFlush` if none follows.
+   */
   announceFlush(): void {
     if (this.flushing) this.#writer.announceFlush();
   }
 
-  /** The announced flush will not come, so the one before gets its closing mark after all. */
+  /**
+   * Withdraws `announceFlush`, so that the last flush gets its closing durability marker after all.
+   */
   withdrawFlush(): void {
     this.#writer.withdrawFlush();
   }
 
   /**
-   * Makes everything appended so far durable; only one flush may run at a time. After `done` got an
-   * error the log refuses all further calls. If there is nothing to flush, `done` is called at
-   * once.
+   * Makes everything appended so far durable. Only one flush may run at a time. If there is nothing
+   * to flush, `done` is called synchronously. After an error the log refuses all further writes.
    */
   flush(done: DiskDone): void {
     this.#checkUsable();
@@ -439,7 +444,7 @@ export class Log {
     });
   }
 
-  /** Writes the entry again at the end of the log, and gives the bytes of its record. */
+  /** Rewrites an entry at the end of the log, and returns the size of its record. */
   #copy(unit: UnitLog, index: number): number {
     const entry = unit.entries(index, index + 1, 0)[0]!;
     const { term, kind, payload } = entry;
@@ -469,7 +474,7 @@ export class Log {
     return position;
   }
 
-  /** Each segment begins with the state of all units. */
+  /** Starts a new segment, with a state record for every unit. */
   #beginSegment(afterCorruption: boolean): void {
     this.#buffer.beginSegment(afterCorruption);
     const { segments } = this.#contents;
@@ -478,7 +483,9 @@ export class Log {
     segments.grow(this.#buffer.end.offset);
   }
 
-  /** What the disk may lack of the old tail is written again at the start of a new segment. */
+  /**
+   * Rewrites the records that were read back but may not be durable, at the start of a new segment.
+   */
   #rewriteTail({ unitStates, records }: TailRewrite): void {
     this.#buffer.beginSegment(false);
     const { segments } = this.#contents;
@@ -491,7 +498,8 @@ export class Log {
   }
 
   /**
-   * A rewritten record moves its entry, unless a later record has truncated or replaced that entry.
+   * Points an entry to its rewritten record, unless a later record has truncated or replaced the
+   * entry.
    */
   #relocate({ fields, payload, position }: FoundRecord, to: RecordPosition): void {
     const { type, unit: id, kind, term, index } = fields;
@@ -504,29 +512,30 @@ export class Log {
   }
 
   /**
-   * A changed term or vote goes to the votes file together with the records of the next flush. The
-   * file itself must be durable before the first segment is.
+   * Returns the next flush's writes to the votes file. A changed term or vote is written alongside
+   * the records, and the file itself must be durable before the first segment is.
    */
   #voteSteps(): FlushSteps {
     const after = this.#reachedStep();
     const changed = this.#votesChanged;
-    // Most flushes change no vote, so the votes are not gathered for them.
+    // Most flushes change no vote, so skip collecting the votes.
     if (this.#votesOpened && !changed) return { before: null, beside: null, after };
     const votes = votesOf(this.#contents);
     this.#votesChanged = false;
     const write = (next: () => void) => this.#votes.write(votes, next);
     if (this.#votesOpened) return { before: null, beside: write, after };
     this.#votesOpened = true;
-    // A crash may lose the first segment of a new log but keep the votes file. Promises in it would
-    // then look like those of a lost log, so they are written only after the segment.
+    // A crash may lose a new log's first segment but keep the votes file. Votes in it would then
+    // suggest a lost log, so they are written only after the segment.
     const first = this.#isNew ? [] : votes;
     const open = (next: () => void) => this.#votes.open(first, next);
     return { before: open, beside: this.#isNew && votes.length > 0 ? write : null, after };
   }
 
   /**
-   * The votes file vouches for the first flush of a segment, and for one that announces books: no
-   * mark would explain why those are ahead of the log.
+   * Returns the step that records the log's end in the votes file, or null. It is needed for a
+   * segment's first flush, and for a flush that announces a snapshot: if that flush were lost, no
+   * durability marker would explain why the books are ahead of the log.
    */
   #reachedStep(): FlushSteps['after'] {
     const { end } = this.#buffer;

@@ -4,9 +4,10 @@ import { recordsStart, type SegmentHeader } from './header.ts';
 import type { ChainedOffset, Mark, Slots, UnitEnd } from './mark.ts';
 
 /**
- * The segment was surely durable up to here. No crash can damage both slots, since one is always
- * durable while the other is written, and the second is never written before the first is durable.
- * Both slots are blank before the segment's first flush.
+ * Returns the offset up to which a segment's durability markers prove it durable, or an error if
+ * they are corrupt. No crash can spoil both slots, because one is always durable while the other is
+ * written, and the second is never written before the first is durable. Both are blank before the
+ * segment's first flush.
  */
 export function durableEnd(slots: Slots, header: SegmentHeader): ChainedOffset | LogError {
   const [first, second] = slots;
@@ -21,9 +22,9 @@ export function durableEnd(slots: Slots, header: SegmentHeader): ChainedOffset |
 }
 
 /**
- * When the log is cut at `end`, the next mark overwrites the slot beside the newest mark that is
- * still true. The mark of a flush that was cut off must go first, or a torn slot beside it would
- * prove its false `end`.
+ * Returns the slot for the next durability marker when the log is truncated at `end`: the one that
+ * doesn't hold the newest marker that is still true. The marker of a truncated flush must be
+ * overwritten first, or a torn write to the other slot would seem to confirm its `end`.
  */
 export function nextSlot(slots: Slots, end: LogEnd): 0 | 1 {
   const keep = newestMark(slots, end.offset);
@@ -35,10 +36,10 @@ export function nextSequence(slots: Slots): number {
 }
 
 /**
- * How far the units' logs went according to the marks of the newest segment: by the last flush, and
- * by the one before. The result is null if an unreadable mark, or a segment that is gone, may have
- * said more. If there is only one mark, it counts only if nothing was written behind its end
- * (`isBlankFrom`), and if the file was not cut off before the other mark.
+ * Returns each unit's last log position according to each of the newest segment's durability
+ * markers (those of the last two flushes). Returns null if an unreadable marker or a missing
+ * segment may have recorded more. A single marker counts only if nothing was written after its end
+ * (`isBlankFrom`), and the file was not truncated before the other slot.
  */
 export function endsOf(
   slots: Slots,
@@ -52,7 +53,9 @@ export function endsOf(
   return marks.length > 0 && ends.length === marks.length ? ends : null;
 }
 
-/** Gives the mark of a last flush that goes beyond the records that read back, or null. */
+/**
+ * Returns the durability marker of a last flush that extends beyond the readable records, or null.
+ */
 export function tornMark(slots: Slots, end: LogEnd): Mark | null {
   const newest = newestMark(slots, Number.POSITIVE_INFINITY);
   return newest !== null && newest.end.offset > end.offset ? newest : null;

@@ -3,29 +3,29 @@ import type { LogPosition } from '../../../consensus/types.ts';
 import { BLOCK_BYTES, getU53, MARK_OFFSETS, setU53, viewOf } from './format.ts';
 
 /**
- * A mark tells rot from a torn tail: what it vouches for was durable, so damage there is rot.
+ * Records how far a log segment is durable, so that recovery can tell corruption (before that
+ * offset) from a torn tail (after it).
  *
- * A flush writes its mark in the same sync as its records, so either may reach the disk without the
- * other. Hence a mark names two places: `synced`, which was durable before the flush began, and
- * `end`, which is durable if the flush ended well. The next mark proves that it did, either by
- * saying so or by having been begun: a slot is only ever overwritten once the other slot's flush is
- * complete, so a torn slot proves the other one's `end`.
+ * A flush writes its marker in the same sync as its records, so either may reach the disk without
+ * the other. A marker therefore has two offsets: `synced` was durable before the flush began, and
+ * `end` is durable if the flush completed. The next marker proves that it did, even if it is torn,
+ * because one slot is overwritten only after the other slot's flush has completed.
  *
- * After a flush with no other behind it a closing mark with synced = end follows, without a sync.
- * Until that mark is on disk, a crash leaves the last flush unproved, and damage in it that comes
- * on top of the crash looks like a torn tail (`markInDoubt`).
+ * If no flush follows, a closing marker with synced = end is written, without a sync. A crash
+ * before that reaches the disk leaves the last flush unconfirmed, and corruption in it then looks
+ * like a torn tail (`markUnconfirmed`).
  */
 export interface Mark {
-  /** The number rises with each mark of a segment. */
+  /** Increases with each marker of a segment. */
   readonly sequence: number;
   readonly synced: ChainedOffset;
   readonly end: ChainedOffset;
-  /** A sealed segment has a next one: if that file is missing, the log has lost its tail. */
+  /** Whether the segment has a successor. If that file is missing, the log has lost its tail. */
   readonly sealed: boolean;
   /**
-   * How far each unit's log goes with this flush, ascending by unit, or null if the mark doesn't
-   * say. Where records rot this still tells which entries may have been acknowledged, since no more
-   * was durable (consensus/recover.ts).
+   * Each unit's last log position as of this flush, sorted by unit, or null if not recorded. If
+   * records become corrupt, it bounds the entries that may have been acknowledged
+   * (consensus/recover.ts).
    */
   readonly ends: readonly UnitEnd[] | null;
 }
@@ -34,6 +34,7 @@ export interface UnitEnd extends LogPosition {
   readonly unit: number;
 }
 
+/** An offset in a log segment, and the CRC (`chain`) of the record that ends there. */
 export interface ChainedOffset {
   readonly offset: number;
   readonly chain: number;
@@ -42,14 +43,17 @@ export interface ChainedOffset {
 export type Slot = Mark | 'blank' | 'bad';
 export type Slots = readonly [Slot, Slot];
 
-/** The mark takes this much of its block. The units' ends follow, with a checksum of their own. */
+/**
+ * Size of a marker's fixed part. The units' last log positions follow in the same block, with their
+ * own checksum.
+ */
 const MARK_BYTES = 64;
 const ENDS_AT = MARK_BYTES + 8;
-/** An end is the unit as u16, the term as u48 and the index as u48. */
+/** Size of one unit's last log position in a marker: unit u16, term u48, index u48. */
 const END_BYTES = 14;
 /**
- * A mark says nothing of the units' ends if there are more than fit; then all units need a leader
- * after rot.
+ * Maximum number of units whose last log positions fit in a marker. With more, none are recorded,
+ * and after corruption every unit needs a leader to recover.
  */
 const ENDS_MAX = Math.floor((BLOCK_BYTES - ENDS_AT) / END_BYTES);
 const U16_MAX = 0xffff;
@@ -58,7 +62,7 @@ const CRC_AT = MARK_BYTES - 4;
 const MAGIC = 0x6b72616d;
 const SEALED = 1;
 
-/** The result fills the slot's whole block. */
+/** Returns the whole block for a marker's slot. */
 export function encodeMark(segment: number, mark: Mark): Uint8Array {
   const bytes = new Uint8Array(BLOCK_BYTES);
   const view = viewOf(bytes);
@@ -90,7 +94,8 @@ function putEnds(bytes: Uint8Array, view: DataView, ends: readonly UnitEnd[]): v
 }
 
 /**
- * The checksum of the ends is seeded with the mark's own, so that ends of another mark don't pass.
+ * Returns the checksum of the units' log positions. It is seeded with the marker's own CRC, so that
+ * positions left over from another marker don't pass.
  */
 function endsCrc(bytes: Uint8Array, end: number): number {
   return crc32(bytes.subarray(MARK_BYTES + 4, end), viewOf(bytes).getUint32(CRC_AT, true));
@@ -122,7 +127,7 @@ function getU48(view: DataView, at: number): number {
   return view.getUint16(at + 4, true) * 2 ** 32 + view.getUint32(at, true);
 }
 
-/** `file` holds the segment from its start. */
+/** Parses a segment's two durability markers. `file` holds the segment from its start. */
 export function decodeSlots(file: Uint8Array, segment: number): Slots {
   return [decodeMark(file, MARK_OFFSETS[0], segment), decodeMark(file, MARK_OFFSETS[1], segment)];
 }

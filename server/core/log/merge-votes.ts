@@ -9,15 +9,19 @@ import type { UnitLog } from './unit-log.ts';
 import { type UnitVote, VOTES_FILE } from './votes.ts';
 
 export interface MergedVotes {
-  /** If this is not null, units that may lack entries are recovering. */
+  /**
+   * The corruption found in the log or votes file, or null. If there is any, units that may be
+   * missing entries have been marked `recovering`.
+   */
   readonly lost: LogError | null;
-  /** For these units the votes file has a newer term or vote than the log. */
+  /** The units for which the votes file has a newer term or vote than the log. */
   readonly newerInFile: readonly { readonly unit: UnitLog; readonly hardState: HardState }[];
 }
 
 /**
- * Merges the terms and votes of the log with those of the votes file, because a crash may have kept
- * the newest one in either alone. `rot` is damage found in the log.
+ * Merges the log's terms and votes with those `found` in the votes file, because a crash may have
+ * kept the newest in only one of them. After corruption, it marks the units that may have lost
+ * entries.
  */
 export function mergeVotes(
   contents: Contents,
@@ -43,20 +47,20 @@ export function mergeVotes(
   }
   if (lost !== null) {
     for (const { unit, hardState } of newerInFile) unit.setHardState(hardState);
-    // If the votes file is unreadable, nothing tells which units were recovering before.
+    // If the votes file is unreadable, it is unknown which units were already recovering.
     for (const unit of contents.units()) markRecovering(unit, found === null ? null : ends);
   }
   return { lost, newerInFile };
 }
 
 /**
- * Marks a unit as recovering if the damage may have cost it entries. A unit has lost nothing if it
- * still ends where both newest marks say; one mark is not enough, for a unit's log may be cut and
- * grow again to the same last index.
+ * Marks a unit as recovering if corruption may have cost it entries. It has lost nothing if its log
+ * still ends where both of the newest durability markers say. One marker is not enough, because a
+ * log may be truncated and regrow to the same index.
  *
- * `held` is never too low: a flush's mark is synced with its records, before any of them is
- * acknowledged. Only two independent faults of one disk could deceive it: damage, and a newest mark
- * that was lost in silence.
+ * `held` is never too low, because a marker is synced with its records before any is acknowledged.
+ * Only two independent faults of one disk could defeat that: corruption, plus the silent loss of
+ * the newest marker.
  */
 function markRecovering(unit: UnitLog, ends: Recovered['ends']): void {
   const reached = ends?.map((marked) => marked.find((end) => end.unit === unit.id) ?? null) ?? [];
@@ -70,8 +74,9 @@ function markRecovering(unit: UnitLog, ends: Recovered['ends']): void {
 }
 
 /**
- * A last flush that a crash has torn looks the same as one that was acknowledged and then corrupted.
- * So each unit that had entries in it is in doubt (consensus/recover.ts).
+ * Gives each unit that had entries in an unreadable last flush an unconfirmed log tail
+ * (consensus/recover.ts). A flush torn by a crash looks the same as one that was acknowledged and
+ * then corrupted.
  */
 export function markInDoubt(contents: Contents, ends: readonly UnitEnd[]): void {
   for (const marked of ends) {
@@ -82,7 +87,10 @@ export function markInDoubt(contents: Contents, ends: readonly UnitEnd[]): void 
   }
 }
 
-/** The unit's entries are to go, so it must remember how far they went. */
+/**
+ * Remembers in `held` how far the unit's log went, and marks the unit as recovering. Call it before
+ * its entries are deleted.
+ */
 export function noteEnd(unit: UnitLog): void {
   if (!unit.recovering) unit.held = further(unit.held ?? unit.end, unit.end);
   else if (unit.held !== null) unit.held = further(unit.held, unit.end);
@@ -95,7 +103,7 @@ function further(a: LogPosition | null, b: LogPosition | null): LogPosition {
 }
 
 function lossOf(found: readonly UnitVote[] | null, hasSegments: boolean): LogError | null {
-  // The votes file is durable before the first segment is, so beside a segment it must be there.
+  // The votes file is durable before the first segment, so it must exist if a segment does.
   if (found === null) return hasSegments ? corrupt(VOTES_FILE, 0, 'all copies are damaged') : null;
   const isLost = !hasSegments && found.length > 0;
   return isLost ? corrupt(segmentName(1), 0, 'all segments are missing') : null;

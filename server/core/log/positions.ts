@@ -1,23 +1,23 @@
 import type { RecordPosition } from './write-buffer.ts';
 
-/** The columns are segment, offset / 8, payload bytes and CRC seed. */
+/** Words per entry: segment, offset / 8, payload bytes and CRC seed. */
 const COLUMNS = 4;
 /**
- * The slots of compacted entries are freed once there are at least this many, and as many as live
- * ones.
+ * Minimum number of compacted entries' slots before the array is shrunk. They must also be at least
+ * half of all slots.
  */
 const DEAD_SLOTS_MIN = 64;
 
 /**
- * Where the entries of a unit lie on disk, in 16 bytes for each: all from `first` on, without a
- * gap.
+ * The disk positions of a unit's log entries, at 16 bytes each, for consecutive indexes from
+ * `first` on.
  */
 export class Positions {
   #words = new Uint32Array(16 * COLUMNS);
   #first = 1;
-  /** The entry `#first` is in this slot. */
+  /** The slot of the entry at index `#first`. */
   #from = 0;
-  /** Slots of compacted entries count too. */
+  /** Number of slots in use, including those of compacted entries. */
   #used = 0;
 
   get first(): number {
@@ -39,7 +39,7 @@ export class Positions {
     this.move(this.last, position, payloadBytes);
   }
 
-  /** The entry lies at another place from now on. */
+  /** Sets the disk position of an existing entry. */
   move(index: number, position: RecordPosition, payloadBytes: number): void {
     const at = this.#at(index);
     this.#words[at] = position.segment;

@@ -6,8 +6,8 @@ import type { Positions } from './positions.ts';
 import { decodeRecord, RECORD_HEADER_BYTES, RecordType, recordBytes } from './record.ts';
 
 /**
- * Reads entries from `lo` on that lie close together, at least one; the result is the index after
- * them.
+ * Appends to `found` the entries from `lo` (at least one, and below `hi`) that one disk read can
+ * fetch. Returns the index after the last of them.
  */
 export function readNeighbours(
   disk: Disk,
@@ -36,8 +36,8 @@ export function readNeighbours(
 }
 
 /**
- * An entry that was damaged since it was written or last read is found here, before anyone believes
- * it.
+ * Decodes an entry from bytes that were read at the offset `start`. Throws `log_rotten` if its
+ * checksum or identity is wrong.
  */
 function decodeEntry(
   unit: number,

@@ -10,7 +10,7 @@ import { decodeRecord, recordBytes } from './record.ts';
 import { type TailRewrite, UncertainRecords } from './tail-rewrite.ts';
 import type { UncertainBytes } from './writer.ts';
 
-/** The records of a segment go to the contents of the log; reading gives this beside them. */
+/** The outcome of replaying one segment, apart from its records, which go into LogContents. */
 export interface SegmentResult {
   readonly rot: LogError | null;
   readonly end: LogEnd;
@@ -20,7 +20,10 @@ export interface SegmentResult {
 
 export const NO_BYTES: UncertainBytes = { from: 0, to: 0 };
 
-/** Marks do not matter in a sealed segment, since the next segment's header says where it ends. */
+/**
+ * Replays a segment that has a successor. Its durability markers are ignored, because the
+ * successor's header gives its `end`.
+ */
 export function readSealed(
   disk: Disk,
   header: SegmentHeader,
@@ -35,6 +38,10 @@ export function readSealed(
   return { rot: found.rot ?? rot, end: found.end, tailRewrite: null, uncertain: NO_BYTES };
 }
 
+/**
+ * Replays a segment that has no successor, and uses its durability markers to tell corruption from
+ * a torn tail.
+ */
 export function readLast(disk: Disk, header: SegmentHeader, contents: Contents): SegmentResult {
   const { segment } = header;
   const name = segmentName(segment);
@@ -43,7 +50,7 @@ export function readLast(disk: Disk, header: SegmentHeader, contents: Contents):
   const durable = durableEnd(slots, header);
   const bad = durable instanceof LogError ? durable : null;
   const vouched = durable instanceof LogError ? recordsStart(header) : durable;
-  // A mark proves that the header is durable, because marks are only written after it.
+  // A marker proves that the header is durable, because markers are written only after it.
   const isBegun = slots[0] !== 'blank';
   const uncertain = new UncertainRecords(contents, vouched.offset);
   const { end, rot } = readRecords(file, header, contents, vouched, uncertain);
@@ -61,7 +68,8 @@ export function readLast(disk: Disk, header: SegmentHeader, contents: Contents):
 }
 
 /**
- * Records are taken up to the first that does not fit; that one is rot if it lies below `durable`.
+ * Replays records up to the first invalid one. That is corruption if it is before `durable`, and
+ * otherwise the end of the log.
  */
 function readRecords(
   file: Uint8Array,
@@ -100,7 +108,7 @@ function readRecords(
   return { end: { segment, offset, chain }, rot };
 }
 
-/** True if the file holds nothing but zeros from `offset` on. */
+/** Whether the file has only zeros from `offset` on. */
 function isBlank(file: Uint8Array, offset: number): boolean {
   for (let at = offset; at < file.length; at++) if (file[at] !== 0) return false;
   return true;

@@ -1,16 +1,16 @@
 import type { Entry } from '../../../consensus/types.ts';
 
-/** The newest entries of a unit that are held in memory, without a gap up to the last one. */
+/** The suffix of a unit's log that is cached in memory. */
 export class RecentEntries {
   #entries: (Entry | undefined)[] = [];
-  /** The oldest entry still held is at this place; those before it are undefined. */
+  /** Index in `#entries` of the oldest cached entry. Earlier slots are undefined. */
   #head = 0;
 
   get count(): number {
     return this.#entries.length - this.#head;
   }
 
-  /** The oldest entry still held has place 0. */
+  /** Returns a cached entry by position, where 0 is the oldest. */
   at(place: number): Entry {
     return this.#entries[this.#head + place]!;
   }
@@ -19,7 +19,7 @@ export class RecentEntries {
     this.#entries.push(entry);
   }
 
-  /** Drops the entry if it is the oldest; otherwise it was truncated before. */
+  /** Evicts the entry if it is the oldest. Otherwise it was already truncated or compacted. */
   forget(entry: Entry): void {
     if (this.#entries[this.#head] === entry) this.dropOldest(1);
   }
@@ -33,7 +33,7 @@ export class RecentEntries {
     this.#head = 0;
   }
 
-  /** `count` may exceed what is held. */
+  /** Drops the newest `count` entries, or all if there are fewer. */
   dropNewest(count: number): void {
     this.#entries.length = Math.max(this.#entries.length - count, this.#head);
   }

@@ -2,43 +2,45 @@ import { crc32 } from 'node:zlib';
 import { getU53, PAYLOAD_BYTES_MAX, setU53 } from './format.ts';
 
 /**
- * A record is crc u32, payload bytes u32, unit u32, kind u16, type u8, flags u8, term u53, index
- * u53, payload, and zeros to a multiple of 8. The CRC covers all after it, the zeros too, and is
- * seeded with that of the record before.
+ * Size of a log record's header. A record is: CRC u32, payload bytes u32, unit u32, kind u16, type
+ * u8, flags u8, term u53, index u53, payload, and zero padding to a multiple of 8. The CRC covers
+ * everything after it, including the padding, and is seeded with the previous record's CRC.
  */
 export const RECORD_HEADER_BYTES = 32;
 
 /**
- * These numbers are part of the log format, so one is never used again. 0 is no type, so that zeros
- * are no record.
+ * The types of log record. The numbers are part of the format, and are never reused. 0 is invalid,
+ * so that zeros are never a record.
  */
 export const RecordType = {
   entry: 1,
-  /** `index` is the commit index; the payload is the vote as u32 and a zero u32. */
+  /**
+   * A Raft hard state. `index` is the commit index; the payload is the vote (u32) and a zero u32.
+   */
   hardState: 2,
   /**
-   * The unit's entries up to `index`, of `term`, are in its books; the payload is the membership in
-   * force there.
+   * Drops the unit's entries up to `index` (of `term`), which its books now hold. The payload is
+   * the Raft membership at that index.
    */
   compacted: 3,
   /**
-   * The unit's books were replaced, so its log is empty and starts after `index`; the payload is as
-   * for `compacted`.
+   * A snapshot has replaced the unit's books, so its log is empty and starts after `index`. The
+   * payload is the Raft membership at that index.
    */
   reset: 4,
-  /** An entry that the unit has is written again, so that the segment of its first place may go. */
+  /** An existing entry, rewritten so that the segment with its original record can be removed. */
   copied: 5,
   /**
-   * How the unit stands when a segment begins (unit-state.ts); `index` and `term` are those of its
-   * last entry.
+   * The unit's state at the start of a segment (unit-state.ts). `index` and `term` are its last
+   * entry's.
    */
   state: 6,
   /**
-   * Books at `index` and `term`, copied from another replica, may be in force from now on. Index 0
-   * says that none are to come.
+   * Announces that a snapshot at `index` and `term` may replace the unit's books from now on. Index
+   * 0 withdraws the announcement.
    */
   installing: 7,
-  /** The unit's log is empty and begins at entry 1 again. Its term and vote stay. */
+  /** Empties the unit's log, which restarts at index 1. Its term and vote are kept. */
   emptied: 8,
 } as const;
 
@@ -59,7 +61,7 @@ export interface LogRecord {
 
 export interface RecordHead extends RecordFields {
   readonly payloadBytes: number;
-  /** The next record is seeded with this CRC. */
+  /** The record's CRC, which seeds the next record's. */
   readonly crc: number;
 }
 
@@ -67,7 +69,9 @@ export function recordBytes(payloadBytes: number): number {
   return RECORD_HEADER_BYTES + ((payloadBytes + 7) & ~7);
 }
 
-/** The result is the record's CRC. */
+/**
+ * Writes a record into `bytes` at `at`, and returns its CRC. `seed` is the previous record's CRC.
+ */
 export function encodeRecord(
   bytes: Uint8Array,
   view: DataView,
@@ -90,7 +94,10 @@ export function encodeRecord(
   return crc;
 }
 
-/** The result is null unless a whole record that follows `seed` stands at `at`. */
+/**
+ * Parses the record at `at`. Returns null unless it is complete and its CRC, seeded with `seed`, is
+ * valid.
+ */
 export function decodeRecord(
   bytes: Uint8Array,
   view: DataView,
@@ -98,8 +105,8 @@ export function decodeRecord(
   seed: number,
 ): RecordHead | null {
   if (at + RECORD_HEADER_BYTES > bytes.length) return null;
-  // Type and flags are read as one number: a flag that is set belongs to a format that this version
-  // does not know.
+  // Type and flags are read as one number, because any set flag belongs to a format that this
+  // version doesn't know.
   const type = view.getUint16(at + 14, true);
   if (type < RecordType.entry || type > LAST_TYPE) return null;
   const payloadBytes = view.getUint32(at + 4, true);

@@ -25,56 +25,60 @@ import { NO_TAIL, type Tail, type UncertainBytes } from './writer.ts';
 
 export interface Recovered {
   readonly contents: Contents;
-  /** The log goes on in this segment, or in a new one that follows it. */
+  /**
+   * The durable end of the log, from which the writer continues, in the same segment or a new one.
+   */
   readonly tail: Tail;
-  /** If this is null, all records found are durable and the log goes on right behind them. */
+  /**
+   * The records that must be rewritten because they may not be durable. Null if all are durable,
+   * and the log continues right after them.
+   */
   readonly tailRewrite: TailRewrite | null;
-  /** The mark of a last flush that does not read back whole, and may never have been durable. */
+  /**
+   * The durability marker of a last flush that can't be read back whole, and may never have been
+   * durable. Null if there is none.
+   */
   readonly torn: Mark | null;
-  /** Bytes of the last segment read that may not be on the disk. */
+  /** The byte range of the last segment read that may be only in the OS page cache. */
   readonly uncertain: UncertainBytes;
   /**
-   * If this is not null, durable records are damaged: `contents` is what lies before them, and
-   * `end` is where that ends.
+   * The corruption of durable records, or null. If there is any, `contents` is the intact prefix of
+   * the log, and `end` its end.
    */
   readonly rot: LogError | null;
   readonly end: LogEnd;
-  /** The highest segment number, damaged segments included. */
+  /** The highest segment number, including corrupt segments. */
   readonly newestSegment: number;
   /** The highest number of any segment file, including one whose creation a crash cut short. */
   readonly highestFile: number;
-  /** Segments that are no part of the log any more can be removed. */
+  /** Segment files that are not part of the log, and can be removed. */
   readonly unused: readonly number[];
   /**
-   * If there was a loss, this is how far each unit's log went according to the newest marks
-   * (`endsOf`).
+   * After corruption: each unit's last log position according to each of the newest durability
+   * markers. Null if that is unknown, or nothing is corrupt.
    */
   readonly ends: readonly (readonly UnitEnd[])[] | null;
 }
 
 interface ReadSegments extends SegmentResult {
   readonly contents: Contents;
-  /** Reading ended in the segment whose header has this place in the list. */
+  /** Index, in the list of headers, of the segment in which reading ended. */
   readonly at: number;
 }
 
 /**
- * Reads the whole log back and decides where it ends.
- *
- * A segment that another one follows was complete and durable before the next one's header was, so
- * all of it must be whole up to the end that this header names.
- *
- * The last segment must be whole up to what its marks vouch for. Behind that the first record that
- * does not fit ends the log, and what was found there is written again (tail-rewrite.ts).
- *
- * The newest files may have neither a valid header nor marks, because a crash cut their creation
- * short. Marks are written only once the header is durable, so a bad header with marks is rot.
- *
- * If a durable record is damaged, what lies before it is kept. But each segment begins with the
- * state of all units: if the segments behind the damage hold all entries that the units need,
- * nothing is lost.
- *
- * The log must go as far as the votes file says that it has `reached`.
+ * Replays the whole log and determines where it ends.
+ * - A segment with a successor was durable before the successor's header, so it must be intact up
+ *   to the end that this header names.
+ * - The last segment must be intact as far as its durability markers prove. After that, the first
+ *   invalid record ends the log, and the valid ones before it are rewritten (tail-rewrite.ts).
+ * - The newest files may have neither a valid header nor markers, if a crash cut their creation
+ *   short. Markers are written only once the header is durable, so a bad header with markers is
+ *   corruption.
+ * - After corruption the intact prefix is kept. But each segment starts with the state of all
+ *   units, so nothing is lost if the segments after the corruption hold all entries that the units
+ *   need.
+ * - The log must extend at least to `reached`, which comes from the votes file.
  */
 export function recover(
   disk: Disk,
@@ -92,8 +96,8 @@ export function recover(
   }
   const missing = read.contents.missingEntry();
   const front = headers[from];
-  // A crash may have cut a segment's first flush short, and with it the states of the units. Then
-  // the segment before it is still there, and this one has no mark.
+  // A crash may have cut a segment's first flush short, and with it the unit states. The previous
+  // segment then still exists, and this one has no marker.
   const mayBeCutShort =
     numbers.some((number) => number < (front?.segment ?? 0)) ||
     read.tailRewrite?.after.segment === front?.previous.segment;
@@ -136,8 +140,8 @@ function slotsOf(disk: Disk, segment: number): Slots {
 }
 
 /**
- * Marks are readable even if the newest segment's header is damaged, since each mark names its
- * segment.
+ * Returns the units' last log positions from the newest segment's durability markers. These are
+ * usable even if its header is corrupt, because each marker names its segment.
  */
 function endsOfNewest(disk: Disk, numbers: readonly number[]): Recovered['ends'] {
   const newest = numbers.at(-1);
@@ -178,7 +182,9 @@ function readSegments(disk: Disk, headers: readonly SegmentHeader[], from: numbe
   return read;
 }
 
-/** The result says where the next mark goes in the segment that ends at `end`. */
+/**
+ * Returns the slot and sequence for the next durability marker of the segment that ends at `end`.
+ */
 function tailAt(disk: Disk, end: LogEnd): Tail {
   const name = segmentName(end.segment);
   if (disk.size(name) === 0) return NO_TAIL;

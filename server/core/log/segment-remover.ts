@@ -3,18 +3,20 @@ import { segmentName } from './format.ts';
 import type { Segments } from './segments.ts';
 
 /**
- * Segments that nobody needs are removed one after the other, oldest first, so that a crash leaves
- * no gap.
+ * Deletes dead segment files one at a time, oldest first, so that a crash leaves no gap in the log.
  */
 export class SegmentRemover {
   readonly #disk: Disk;
   readonly #segments: Segments;
   readonly #failed: (error: Error) => void;
-  /** Names of files that are being removed, or wait for it. */
+  /** Names of the files that wait for deletion. */
   #queue: string[];
   #busy = false;
 
-  /** `leftOver` files are no part of the log. They are removed with the first call of `remove`. */
+  /**
+   * `leftOver` lists segment files that are not part of the log. They are deleted with the first
+   * call of `remove`.
+   */
   constructor(
     disk: Disk,
     segments: Segments,
@@ -27,13 +29,16 @@ export class SegmentRemover {
     this.#failed = failed;
   }
 
-  /** True if no file is left of this segment or an earlier one. */
+  /** Whether the files of this segment and all earlier ones are gone. */
   hasRemoved(segment: number): boolean {
     if (segment === 0) return true;
     return this.#segments.oldest > segment && !this.#busy && this.#queue.length === 0;
   }
 
-  /** The caller passes the oldest segments, once everything that made them dead is durable. */
+  /**
+   * Deletes segments, which must be the oldest. The records that made them dead must already be
+   * durable.
+   */
   remove(numbers: readonly number[]): void {
     for (const number of numbers) {
       this.#segments.drop(number);

@@ -1,27 +1,29 @@
 interface Segment {
   readonly number: number;
-  /** The segment's records end at this offset. */
+  /** The offset at which the segment's records end. */
   bytes: number;
-  /** Entries that some unit still holds take this many bytes. */
+  /** Size of the entries in the segment that some unit still needs. */
   liveBytes: number;
 }
 
-/** Each segment is an open file, so more than this many small ones are merged. */
+/**
+ * Number of segments above which small ones are merged by cleaning, because each is an open file.
+ */
 const SEGMENTS_ENOUGH = 128;
 
-/** Which segments make up the log, oldest first, and how much of each is still needed. */
+/** The list of the log's segments, oldest first, with the total and live bytes of each. */
 export class Segments {
   readonly #list: Segment[] = [];
   readonly #byNumber = new Map<number, Segment>();
   #bytes = 0;
   #liveBytes = 0;
 
-  /** Bytes that nobody needs any more count too. */
+  /** Total size of all segments, including dead records. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** The number is 0 while there is no segment. */
+  /** The oldest segment's number, or 0 if there is none. */
   get oldest(): number {
     return this.#list[0]?.number ?? 0;
   }
@@ -31,8 +33,8 @@ export class Segments {
   }
 
   /**
-   * True if the log exceeds twice its live bytes by more than `slackBytes`, or lies in many small
-   * segments, as after many crashes.
+   * Whether the log exceeds twice its live bytes by more than `slackBytes`, or consists of many
+   * small segments, as after many crashes.
    */
   needsCleaning(slackBytes: number): boolean {
     const count = this.#list.length;
@@ -41,7 +43,7 @@ export class Segments {
     return isInPieces || this.#bytes > 2 * this.#liveBytes + slackBytes;
   }
 
-  /** Lists the segments from `from` on that lie before `to`. */
+  /** Returns the existing segment numbers in [`from`, `to`). */
   between(from: number, to: number): number[] {
     return this.#list.map(({ number }) => number).filter((number) => number >= from && number < to);
   }
@@ -52,7 +54,7 @@ export class Segments {
     this.#byNumber.set(number, segment);
   }
 
-  /** The caller says here that the newest segment's records end at `offset`. */
+  /** Records that the newest segment's records now end at `offset`. */
   grow(offset: number): void {
     const newest = this.#list.at(-1)!;
     this.#bytes += offset - newest.bytes;
@@ -74,9 +76,9 @@ export class Segments {
   }
 
   /**
-   * Lists the oldest segments without live entries, but never the newest. They may be removed once
-   * all that was appended so far is durable: nothing new is written into them, and each later
-   * segment repeats the state of the units.
+   * Returns the oldest segments that have no live entries, but never the newest. They may be
+   * removed once everything appended so far is durable, because each later segment repeats the
+   * state of all units.
    */
   dead(): number[] {
     const needed = this.#list.findIndex(({ liveBytes }) => liveBytes > 0);
@@ -84,7 +86,9 @@ export class Segments {
     return this.#list.slice(0, end).map(({ number }) => number);
   }
 
-  /** Only the oldest segment can be dropped, so that the log never has a gap. */
+  /**
+   * Removes a dead segment from the list. It must be the oldest, so that the log never has a gap.
+   */
   drop(number: number): void {
     const segment = this.#list.shift();
     if (segment?.number !== number || segment.liveBytes !== 0) {

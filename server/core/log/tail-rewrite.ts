@@ -4,27 +4,32 @@ import { type LogRecord, RECORD_HEADER_BYTES, type RecordHead, RecordType } from
 import type { RecordPosition } from './write-buffer.ts';
 
 /**
- * Records that a start finds behind the last place known to be durable may exist in the operating
- * system's cache alone: after a failed sync the cache shows them as written, and no later sync
- * brings them to the disk. So they must be written again before any peer hears of them. They can't
- * be overwritten where they lie, for they may just as well be durable and acknowledged, and a power
- * cut could tear them. Hence they go into a new segment, which counts once all of it is durable.
+ * Log records that startup must write again, because they are beyond the last offset known to be
+ * durable.
+ *
+ * After a failed sync such records may exist only in the OS page cache, and no later sync writes
+ * them to disk. So they are rewritten before any peer hears of them. They can't be overwritten in
+ * place, because they may be durable and acknowledged, and a power cut could tear them. They go
+ * into a new segment instead, which counts only once all of it is durable.
  */
 export interface TailRewrite {
-  /** The new segment follows this last place that is known to be durable. */
+  /** The last position known to be durable. The new segment continues from it. */
   readonly after: LogEnd;
-  /** This is how the units stood at `after`. */
+  /** State records of all units as of `after`. */
   readonly unitStates: readonly LogRecord[];
-  /** All records behind `after`, in their order. */
+  /** All records beyond `after`, in order. */
   readonly records: readonly FoundRecord[];
 }
 
 export interface FoundRecord extends LogRecord {
-  /** The record was read from here. */
+  /** Where the record was found. */
   readonly position: RecordPosition;
 }
 
-/** While a segment is read, this gathers the records from `offset` on, which may not be durable. */
+/**
+ * Collects a segment's records from `offset` on, which may not be durable, while the segment is
+ * replayed.
+ */
 export class UncertainRecords {
   readonly #contents: Contents;
   readonly #offset: number;
@@ -37,8 +42,8 @@ export class UncertainRecords {
   }
 
   /**
-   * The caller adds a record before `contents` takes it in. State records are skipped, since the
-   * new segment gets its own.
+   * Collects a record if it is at or after the offset. Call it before the record is replayed.
+   * Unit-state records are skipped, because the new segment gets its own.
    */
   add(
     { type, unit, kind, term, index, payloadBytes }: RecordHead,
@@ -48,7 +53,7 @@ export class UncertainRecords {
     if (position.offset < this.#offset || type === RecordType.state) return;
     this.#unitStates ??= this.#contents.unitStates();
     const from = position.offset + RECORD_HEADER_BYTES;
-    // A slice is a copy, so that the payload does not keep the whole file in memory.
+    // `slice` copies, so that the payload doesn't keep the whole file in memory.
     const payload = file.slice(from, from + payloadBytes);
     this.records.push({ fields: { type, unit, kind, term, index }, payload, position });
   }

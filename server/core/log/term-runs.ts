@@ -1,8 +1,8 @@
 import type { TermRun } from './unit-state.ts';
 
-/** The term of each index is kept as runs, because a unit has few terms and many entries. */
+/** The term of each log index, run-length encoded because a unit has few terms and many entries. */
 export class TermRuns {
-  /** The runs ascend by their first index. */
+  /** The runs, sorted by their first index. */
   #runs: TermRun[] = [];
 
   get all(): readonly TermRun[] {
@@ -13,7 +13,7 @@ export class TermRuns {
     this.#runs = [...runs];
   }
 
-  /** The entry at `index` must follow all others. */
+  /** Records the term of a new last entry. */
   push(index: number, term: number): void {
     if (this.#runs.at(-1)?.term !== term) this.#runs.push({ first: index, term });
   }
@@ -30,7 +30,7 @@ export class TermRuns {
     this.#runs.splice(0, gone);
   }
 
-  /** The term is 0 for an index before the first run. */
+  /** Returns the term at `index`, or 0 if that is before the first run. */
   at(index: number): number {
     const newest = this.#runs.at(-1);
     if (newest !== undefined && newest.first <= index) return newest.term;

@@ -22,25 +22,34 @@ import type { UnitState } from './unit-state.ts';
 import type { ReplicaState } from './votes.ts';
 import type { RecordPosition } from './write-buffer.ts';
 
-/** An entry whose segment is gone has this position until a later record says where it lies now. */
+/**
+ * Placeholder position, during recovery, of an entry whose original segment is gone, until its
+ * rewritten record is found.
+ */
 const NOWHERE: RecordPosition = { segment: 0, offset: 0, seed: 0 };
 const NO_BOOKS: LogPosition = { index: 0, term: 0 };
 
-/** One unit's part of the log. Appended entries show at once, whether they are durable or not. */
+/**
+ * One unit's Raft log within the server's shared write-ahead log. Appended entries are visible at
+ * once, even before they are durable.
+ */
 export class UnitLog implements LogStore, CachedUnit {
   readonly id: number;
   readonly drops: Drops;
   /**
-   * True while entries that this replica may have acknowledged are lost; it must not vote before it
-   * has them again.
+   * Whether entries that this replica may have acknowledged are lost. Until it has them again, it
+   * must not vote for a candidate that may be missing them.
    */
   recovering = false;
   /**
-   * While the unit is recovering, this is how far its log went before the loss, or null if nothing
-   * tells. Any other unit that has this is in doubt: a flush that went so far is torn or corrupt.
+   * While `recovering`: how far the log went before the loss, or null if that is unknown. Otherwise
+   * it is null, or the end of an unconfirmed log tail: a last flush that is torn or corrupt.
    */
   held: LogPosition | null = null;
-  /** A unit whose copy is not simply here is `recovering` too, though nothing is damaged. */
+  /**
+   * Whether the replica exists here, was deleted, or is being fetched again. In the last two cases
+   * it is also `recovering`, although nothing is corrupt.
+   */
   copy: ReplicaState = 'here';
   readonly #disk: Disk;
   readonly #segments: Segments;
@@ -48,17 +57,14 @@ export class UnitLog implements LogStore, CachedUnit {
   readonly #terms = new TermRuns();
   readonly #recent = new RecentEntries();
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
-  /**
-   * The log starts after this mark. It is null if the log began empty and nothing was compacted
-   * yet.
-   */
+  /** The snapshot metadata after which the log starts. Null if the log starts at index 1. */
   #start: SnapshotMark | null = null;
   #booksMark: SnapshotMark | null = null;
   #installing: LogPosition = NO_BOOKS;
   #membershipIndexes: number[] = [];
-  /** Entries whose new position on disk is not written yet. */
+  /** Entries that were given a new disk position which is not written yet, by index. */
   readonly #moved = new Map<number, Entry>();
-  /** Entries after this index lie on disk in the order of their indexes. */
+  /** Entries after this index are stored in index order. Earlier ones may have been moved. */
   #unorderedTo = 0;
   #hasRecords = false;
 
@@ -69,7 +75,10 @@ export class UnitLog implements LogStore, CachedUnit {
     this.drops = new Drops(segments);
   }
 
-  /** True if the unit is recovering or in doubt. */
+  /**
+   * Whether the unit may be missing acknowledged entries: it is recovering, or has an unconfirmed
+   * log tail.
+   */
   get mayLack(): boolean {
     return this.recovering || this.held !== null;
   }
@@ -91,7 +100,7 @@ export class UnitLog implements LogStore, CachedUnit {
     return { term: this.term(index), index };
   }
 
-  /** The entry that the log starts after has a term too (C128). */
+  /** Returns the term of the entry at `index`, which may also be the last compacted entry. */
   term(index: number): number {
     check(
       index >= this.firstIndex() - 1 && index <= this.lastIndex(),
@@ -105,8 +114,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * The result is a prefix of [lo, hi) with at most `maxBytes` of payload, but at least one entry
-   * if lo < hi.
+   * Returns a prefix of the entries [lo, hi) with at most `maxBytes` of payload, but at least one
+   * entry if lo < hi.
    */
   entries(lo: number, hi: number, maxBytes: number): Entry[] {
     check(
@@ -141,7 +150,7 @@ export class UnitLog implements LogStore, CachedUnit {
     return this.#membershipIndexes.map((index) => this.entries(index, index + 1, 0)[0]!);
   }
 
-  /** The membership in force at `index`, or null if the log says nothing of it. */
+  /** Returns the Raft membership in force at `index`, or null if the log has none. */
   membershipAt(index: number): Membership | null {
     const at = this.#membershipIndexes.findLast((held) => held <= index);
     if (at === undefined) return this.startMembership();
@@ -149,28 +158,28 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * A peer that needs compacted entries gets the books at this mark, which is never behind the
-   * log's start.
+   * Returns the snapshot metadata to offer a peer that needs compacted entries. It is never behind
+   * the log's start.
    */
   snapshot(): SnapshotMark | null {
     const held = this.#booksMark;
     return held !== null && held.index >= this.firstIndex() - 1 ? held : this.#start;
   }
 
-  /** The caller says here which state the books hold by now. */
+  /** Records the log position that the unit's books have reached, which `snapshot` then offers. */
   setBooksMark(mark: SnapshotMark): void {
     this.#booksMark = mark;
   }
 
   /**
-   * Books at this position may be in force though the log was not reset to them yet. Index 0 means
-   * that there are none.
+   * Position of an announced snapshot, which may already have replaced the books although the log
+   * was not yet reset to it. Index 0 means none.
    */
   get installing(): LogPosition {
     return this.#installing;
   }
 
-  /** The entries from this index on have at most `bytes` of payload together. */
+  /** Returns the lowest index from which the entries' payloads total at most `bytes`. */
   firstIndexWithin(bytes: number): number {
     let left = bytes;
     let index = this.lastIndex();
@@ -182,8 +191,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * Appends an entry, which drops what the unit had from its index on. `cached` is null if the
-   * entry is on disk only. Only `Log` may call this.
+   * Appends an entry, truncating any existing ones from its index on. `cached` is null if the entry
+   * is only on disk. For use within log/ only.
    */
   push(
     index: number,
@@ -203,8 +212,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * Drops all entries up to `mark.index`. If any entry is to stay, the one at `mark.index` must
-   * have `mark.term`. Only `Log` may call this.
+   * Drops all entries up to `mark.index`. If later entries remain, the one at `mark.index` must
+   * have `mark.term`. For use within log/ only.
    */
   startAfter(mark: SnapshotMark): void {
     const { index } = mark;
@@ -220,14 +229,14 @@ export class UnitLog implements LogStore, CachedUnit {
     this.setHardState({ term, vote, commit: Math.max(commit, index) });
   }
 
-  /** Drops all entries and starts after `mark`. Only `Log` may call this. */
+  /** Drops all entries and restarts after `mark`. For use within log/ only. */
   reset(mark: SnapshotMark): void {
     if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
     this.startAfter(mark);
     this.#installing = NO_BOOKS;
   }
 
-  /** Drops all but term and vote. Only `Log` may call this. */
+  /** Drops everything except term and vote. For use within log/ only. */
   empty(): void {
     if (this.lastIndex() > 0) this.drops.emptied();
     if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
@@ -240,26 +249,32 @@ export class UnitLog implements LogStore, CachedUnit {
     this.setHardState({ ...this.#hardState, commit: 0 });
   }
 
-  /** Only `Log` may call this, since a record must go with it. */
+  /**
+   * Sets the announced snapshot in memory. Outside log/, call `Log.setInstalling`, which also
+   * writes the record.
+   */
   setInstalling(books: LogPosition): void {
     this.#installing = books;
     this.#hasRecords = true;
   }
 
-  /** Only `Log` may call this, since a record must go with it. */
+  /**
+   * Sets the hard state in memory. Outside log/, call `Log.setHardState`, which also writes the
+   * record.
+   */
   setHardState(hardState: HardState): void {
     this.#hardState = hardState;
     this.#hasRecords = true;
   }
 
-  /** True if the unit still has the entry, and this is where it was last written. */
+  /** Whether the unit still has the entry, and it was last written at this position. */
   liesAt(index: number, { segment, offset }: RecordPosition): boolean {
     return this.offsetIn(segment, index) === offset;
   }
 
   /**
-   * Gives the entry a new place on disk. `moved` is the entry itself if it is not written there
-   * yet: it stays in memory until `finishMove`. Only `Log` may call this.
+   * Gives an entry a new disk position. If it is not written there yet, pass it as `moved`: it is
+   * then served from memory until `finishMove`. For use within log/ only.
    */
   move(
     index: number,
@@ -278,12 +293,12 @@ export class UnitLog implements LogStore, CachedUnit {
     this.#membershipIndexes.sort((a, b) => a - b);
   }
 
-  /** The moved entry has been written to its new place, so it can be read from there. */
+  /** Releases a moved entry from memory, once it has been written at its new position. */
   finishMove(moved: Entry): void {
     if (this.#moved.get(moved.index) === moved) this.#moved.delete(moved.index);
   }
 
-  /** Lists the entries that lie in this segment, ascending. */
+  /** Returns the indexes of the entries stored in `segment`, ascending. */
   indexesIn(segment: number): number[] {
     const found: number[] = [];
     for (let index = this.firstIndex(); index <= this.lastIndex(); index++) {
@@ -294,7 +309,10 @@ export class UnitLog implements LogStore, CachedUnit {
     return found;
   }
 
-  /** The result is null unless the unit still has the entry, and in this segment. */
+  /**
+   * Returns the entry's offset in `segment`, or null if it is stored elsewhere or the unit no
+   * longer has it.
+   */
   offsetIn(segment: number, index: number): number | null {
     if (index < this.firstIndex() || index > this.lastIndex()) return null;
     return this.#positions.segment(index) === segment ? this.#positions.offset(index) : null;
@@ -311,8 +329,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * Gives a unit without records the state that a segment began with. Where its entries lie is
-   * still to be read.
+   * Initializes a unit from the state record at the start of a segment. Its entries' disk positions
+   * are unknown until their records are replayed.
    */
   restore(state: UnitState): void {
     const { lastIndex, hardState, start, installing, runs } = state;
@@ -326,7 +344,7 @@ export class UnitLog implements LogStore, CachedUnit {
     this.setHardState(hardState);
   }
 
-  /** Drops whatever goes beyond `state`, because a loss has left no more than that. */
+  /** Truncates the log to `state`, because corruption has destroyed everything beyond it. */
   cutTo(state: UnitState): void {
     if (state.lastIndex < this.lastIndex()) this.#truncate(state.lastIndex + 1);
     if (state.start !== null && state.start.index >= this.firstIndex())
@@ -335,7 +353,7 @@ export class UnitLog implements LogStore, CachedUnit {
     this.setHardState(state.hardState);
   }
 
-  /** The first entry whose place on disk is unknown, or 0 if there is none. */
+  /** Returns the first index whose disk position is unknown, or 0 if there is none. */
   firstMissing(): number {
     const last = Math.min(this.#unorderedTo, this.lastIndex());
     for (let index = this.firstIndex(); index <= last; index++) {
@@ -348,9 +366,7 @@ export class UnitLog implements LogStore, CachedUnit {
     this.#recent.forget(entry);
   }
 
-  /**
-   * The oldest entry held in memory has this index; if there is none, the next entry will have it.
-   */
+  /** Returns the index of the oldest cached entry, or `lastIndex() + 1` if none is cached. */
   #recentFrom(): number {
     return this.lastIndex() + 1 - this.#recent.count;
   }
@@ -359,7 +375,10 @@ export class UnitLog implements LogStore, CachedUnit {
     this.#segments.use(position.segment, recordBytes(payloadBytes));
   }
 
-  /** Entries without a place on disk were never counted as live. */
+  /**
+   * Subtracts the entries `from` to `to` (inclusive) from their segments' live bytes. Entries
+   * without a disk position were never counted.
+   */
   #free(from: number, to: number): void {
     for (let index = from; index <= to; index++) {
       this.#moved.delete(index);
@@ -370,8 +389,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * The first entry from `index` on that must be read from memory, or `end` if there is none before
-   * it.
+   * Returns the first index from `index` on whose entry is being moved, and so must be read from
+   * memory, or `end` if there is none before it.
    */
   #nextMoved(index: number, end: number): number {
     if (this.#moved.size === 0) return end;

@@ -3,12 +3,13 @@ import type { HardState, LogPosition, SnapshotMark } from '../../../consensus/ty
 import { getU53, setU53, viewOf } from './format.ts';
 
 /**
- * Each segment begins with the state of every unit, so that the log can be read from there on and
- * older segments may go.
+ * Checkpoint of a unit's Raft log metadata. Each segment starts with one per unit, so that the log
+ * can be read from there on and older segments can be removed.
  *
- * The payload is term u53, commit u53, vote u32, count of runs u32, start index u53, start term
- * u53, index u53 and term u53 of books that are being installed, the runs (first index u53, term
- * u53), and the start's membership; no membership means no start. The last index is the record's.
+ * The payload is: term u53, commit u53, vote u32, number of term runs u32, start index u53, start
+ * term u53, index u53 and term u53 of a snapshot being installed, the term runs (first index u53,
+ * term u53), and the membership at the start. No membership means that `start` is null. `lastIndex`
+ * is in the record's header.
  */
 export interface UnitState {
   readonly lastIndex: number;
@@ -26,7 +27,10 @@ export interface TermRun {
 const HEAD_BYTES = 56;
 const RUN_BYTES = 16;
 
-/** The result lacks `lastIndex`, which stands in the record's head. */
+/**
+ * Returns the payload of a unit-state record. `lastIndex` is left out, because it is stored in the
+ * record's header.
+ */
 export function encodeUnitState({ hardState, start, installing, runs }: UnitState): Uint8Array {
   const membership = start === null ? new Uint8Array(0) : encodeMembership(start.membership);
   const bytes = new Uint8Array(HEAD_BYTES + RUN_BYTES * runs.length + membership.length);

@@ -13,25 +13,34 @@ import {
 } from './format.ts';
 
 /**
- * A server that no longer holds a unit has `deleted` its copy, or is about to. If the unit comes
- * back, it is `returning` until its log is as long as it was.
+ * Whether a server has its replica of a unit. It is `deleted` once its deletion has begun. If the
+ * unit comes back, it is `returning` until its log is as long as it was before.
  */
 export type ReplicaState = 'here' | 'deleted' | 'returning';
 
-/** A unit must keep what it has promised in elections, whatever becomes of its log. */
+/**
+ * A unit's record in the votes file: the Raft term and vote, and recovery state, which must survive
+ * the loss of its log.
+ */
 export interface UnitVote {
   readonly unit: number;
   readonly term: number;
   readonly vote: number;
-  /** True while entries that the unit may have acknowledged are lost (consensus/recover.ts). */
+  /** Whether entries that the unit may have acknowledged are lost (consensus/recover.ts). */
   readonly recovering: boolean;
-  /** As `UnitLog.held`. */
+  /**
+   * How far the unit's log went before entries were lost, or may have been. Null if nothing was
+   * lost, or it is unknown.
+   */
   readonly held: LogPosition | null;
   readonly copy: ReplicaState;
 }
 
 export const VOTES_FILE = 'votes';
-/** A slot has room for 1,363 units, or half as many if all are recovering. */
+/**
+ * Size of each of the votes file's 3 slots: enough for 1,363 units, or half as many if all are
+ * recovering.
+ */
 export const VOTES_SLOT_BYTES = 8 * BLOCK_BYTES;
 export const SLOTS = 3;
 const HEAD_BYTES = 24;
@@ -40,7 +49,7 @@ const REACHED_BYTES = 16;
 const UNITS_MAX = Math.floor((VOTES_SLOT_BYTES - HEAD_BYTES - REACHED_BYTES) / VOTE_BYTES);
 const MAGIC = 0x65746f76;
 const RECOVERING = 1;
-/** The bits above RECOVERING hold the place in this list. */
+/** The replica states by their stored number, which takes the flag bits above RECOVERING. */
 const REPLICA_STATES: readonly ReplicaState[] = ['here', 'deleted', 'returning'];
 const NO_SLOT = -1;
 
@@ -51,36 +60,35 @@ interface Slot {
 }
 
 /**
- * The votes file keeps term and vote of each unit beside the log, so that rot takes no promise
- * back. A server that forgot its vote could vote twice in a term (sim/scenarios/log-rot.test.ts).
+ * A file that duplicates each unit's Raft term and vote, so that corruption of the log can't make a
+ * server vote twice in a term (sim/scenarios/log-rot.test.ts).
  *
- * The file has three slots of fixed size that are overwritten in place, which needs no room on a
- * full disk. A change first goes to one slot while the two others are durable, then to those, and
- * nothing is promised before. So a promise outlives rot in the log and in one slot, and also a
- * misdirected write followed by a torn one.
+ * It has 3 fixed-size slots that are overwritten in place, which works on a full disk. A change is
+ * written to one slot while the other two are durable, then to those two, and only then
+ * acknowledged. A vote thus survives corruption of the log and of one slot, and also a misdirected
+ * write followed by a torn one.
  *
- * Each of the two steps has a sequence of its own, so the oldest slot is always durable. The others
- * may not be after a start, because a failed sync leaves bytes that read back though the disk lacks
- * them. So the oldest slot is never the first to be written, and a power cut never meets the last
- * durable copy.
+ * Each of the two steps has its own sequence number, so the oldest slot is always durable. After a
+ * restart the others may not be, because a failed sync leaves data in the page cache only. So an
+ * intact oldest slot is never written first, and a power cut never hits the last durable copy.
  *
- * A slot is the CRC-32 of what follows u32, magic u32, count u32, count of `held` u32, sequence
- * u53; then for each unit: unit u32, vote u32, term u53, flags u32, zero u32; then for each unit
- * with `held`: unit u32, zero u32, term u53, index u53. `reached` may follow: its own CRC-32 u32,
- * seeded with the slot's, segment u32, offset u53.
+ * A slot is: CRC-32 of the rest u32, magic u32, count u32, count of `held` u32, sequence u53; then
+ * per unit: unit u32, vote u32, term u53, flags u32, zero u32; then per unit with `held`: unit u32,
+ * zero u32, term u53, index u53. `reached` may follow: its own CRC-32 u32 (seeded with the slot's),
+ * segment u32, offset u53.
  */
 export class Votes {
-  /** Null means that all slots are damaged, or that there is no file. */
+  /** The votes that were read at startup. Null if all slots are corrupt, or there is no file. */
   readonly found: readonly UnitVote[] | null;
   /**
-   * The log is durable at least up to here. A segment that is cut off loses its marks with its
-   * records, so only another file can tell that it had any.
+   * A position up to which the log is known to be durable. It is stored outside the log, because a
+   * truncated segment loses its durability markers along with its records.
    */
   reached: LogPlace;
   #votes: readonly UnitVote[] = [];
   readonly #disk: Disk;
   readonly #failed: (error: Error) => void;
-  /** A damaged slot has NO_SLOT for its sequence. */
+  /** The sequence number of each slot, or NO_SLOT if it is corrupt. */
   readonly #sequences: number[];
 
   constructor(disk: Disk, failed: (error: Error) => void) {
@@ -90,20 +98,20 @@ export class Votes {
     this.#sequences = slots.map((slot) => slot?.sequence ?? NO_SLOT);
     const newest = slots[this.#byAge().at(-1)!];
     this.found = newest?.votes ?? null;
-    // A power cut may tear a slot just behind its votes.
+    // A power cut may tear a slot between its votes and `reached`, so fall back to older slots.
     const places = this.#byAge().map((slot) => slots[slot]?.reached ?? LOG_START);
     this.reached = places.findLast(({ segment }) => segment > 0) ?? LOG_START;
   }
 
-  /** The oldest slot comes first. */
+  /** Returns the slot numbers, oldest first. */
   #byAge(): number[] {
     const slots = [...this.#sequences.keys()];
     return slots.sort((a, b) => this.#sequences[a]! - this.#sequences[b]!);
   }
 
   /**
-   * The first write of a process goes through here. What was read back may be in the system's cache
-   * only, so `votes` must include it.
+   * Does a process's first write, and extends the file to its full size if needed. `votes` must
+   * include what was read at startup, because that may be only in the page cache.
    */
   open(votes: readonly UnitVote[], done: () => void): void {
     const write = () => this.write(votes, done);
@@ -115,7 +123,10 @@ export class Votes {
     }
   }
 
-  /** The votes are durable in all slots when `done` is called. Only one write may run at a time. */
+  /**
+   * Writes the votes to all slots, and calls `done` when they are durable. Only one write may run
+   * at a time.
+   */
   write(votes: readonly UnitVote[], done: () => void): void {
     this.#votes = votes;
     const [oldest, older, newest] = this.#byAge() as [number, number, number];
@@ -124,7 +135,10 @@ export class Votes {
     this.#put([first], votes, () => this.#put([second, newest], votes, done));
   }
 
-  /** One slot is enough for this, since the segment's marks say the same. */
+  /**
+   * Records that the log is durable up to `reached`. One slot suffices, because the segment's
+   * durability markers record it too.
+   */
   noteReached(reached: LogPlace, done: () => void): void {
     this.reached = reached;
     this.#put([this.#byAge()[1]!], this.#votes, done);
@@ -158,7 +172,7 @@ function readSlot(disk: Disk, slot: number): Slot | null {
   try {
     bytes = disk.read(VOTES_FILE, slot * VOTES_SLOT_BYTES, VOTES_SLOT_BYTES);
   } catch {
-    return null; // A slot with a bad sector counts as damaged.
+    return null; // A slot with a bad sector counts as corrupt.
   }
   if (bytes.length < VOTES_SLOT_BYTES) return null;
   const view = viewOf(bytes);

@@ -10,22 +10,22 @@ import {
 import { encodeHeader, headerChain } from './header.ts';
 import { encodeRecord, type LogRecord, type RecordFields, recordBytes } from './record.ts';
 
-/** A batch holds records that go to one segment in one write. */
+/** Records that go to one log segment in one write. */
 export interface Batch {
-  /** The header is null unless the batch begins its segment. */
+  /** The segment's header if this batch starts the segment, and null otherwise. */
   readonly header: Uint8Array | null;
   readonly segment: number;
   readonly offset: number;
   readonly records: Uint8Array;
-  /** The log ends here once the batch is written. */
+  /** The end of the log once this batch is written. */
   readonly end: LogEnd;
 }
 
-/** A record's place in the log, with all that is needed to check it. */
+/** A record's location in the log, with the seed needed to verify its checksum. */
 export interface RecordPosition {
   readonly segment: number;
   readonly offset: number;
-  /** The record's own CRC is seeded with this one. */
+  /** The seed of the record's CRC: the previous record's CRC. */
   readonly seed: number;
 }
 
@@ -37,13 +37,14 @@ interface OpenBatch {
   used: number;
 }
 
-/** A buffer starts with BUFFER_BYTES; one of up to BUFFER_BYTES_KEPT is kept for the next flush. */
+/** Initial size of a write buffer. */
 const BUFFER_BYTES = 64 << 10;
+/** Largest write buffer that is reused for the next flush. */
 const BUFFER_BYTES_KEPT = 16 << 20;
 
 /**
- * The write buffer holds records until the next flush. A record's place in the log is settled when
- * it is added.
+ * Buffers log records until the next flush. A record's position in the log is fixed when it is
+ * added.
  */
 export class WriteBuffer {
   readonly #identity: LogIdentity;
@@ -52,9 +53,9 @@ export class WriteBuffer {
   #open: OpenBatch | null = null;
   #full: Batch[] = [];
   #spare: Uint8Array | null = null;
-  /** While this is true, the newest segment holds nothing but what `addAtStart` wrote. */
+  /** Whether the newest segment contains only what `addAtStart` wrote. */
   #isAtStart = false;
-  /** No segment, removed ones included, has had a higher number. */
+  /** The highest segment number ever used, including removed segments. */
   #highestNumber: number;
 
   constructor(identity: LogIdentity, segmentBytes: number, end: LogEnd, taken: number) {
@@ -68,14 +69,14 @@ export class WriteBuffer {
     return this.#open === null && this.#full.length === 0;
   }
 
-  /** The log ends here with everything that was added, flushed or not. */
+  /** The end of the log, including buffered records. */
   get end(): LogEnd {
     return this.#end;
   }
 
   /**
-   * True if the record fits into the newest segment. A record that is larger than a segment gets
-   * one of its own.
+   * Whether a record fits in the newest segment. A record that is larger than a segment gets one to
+   * itself.
    */
   fits(payloadBytes: number): boolean {
     const { segment, offset } = this.#end;
@@ -84,7 +85,10 @@ export class WriteBuffer {
     return this.#isAtStart || start + recordBytes(payloadBytes) <= this.#segmentBytes;
   }
 
-  /** `afterCorruption` says that records on disk behind the current end are damaged. */
+  /**
+   * Starts a new segment. `afterCorruption` means that records on disk beyond the current end are
+   * corrupt.
+   */
   beginSegment(afterCorruption: boolean): void {
     this.#close();
     this.#highestNumber += 1;
@@ -96,15 +100,15 @@ export class WriteBuffer {
   }
 
   /**
-   * Records that must stand at the start of a segment go in whatever their size: the states of the
-   * units, and a rewritten tail.
+   * Adds a record that must be at the start of a new segment, ignoring the size limit: a unit's
+   * state, or part of a rewritten tail.
    */
   addAtStart({ fields, payload }: LogRecord): RecordPosition {
     check(this.#isAtStart, 'a segment has begun');
     return this.#write(fields, payload);
   }
 
-  /** The caller must have checked `fits`. */
+  /** Adds a record and returns its position. The caller must have checked `fits`. */
   add(fields: RecordFields, payload: Uint8Array): RecordPosition {
     check(payload.length <= PAYLOAD_BYTES_MAX, `a payload has at most ${PAYLOAD_BYTES_MAX} bytes`);
     check(this.fits(payload.length), 'a segment is full');
@@ -112,7 +116,7 @@ export class WriteBuffer {
     return this.#write(fields, payload);
   }
 
-  /** Takes all batches out in order. Their bytes stay unchanged until `recycle`. */
+  /** Removes and returns all batches, in order. Their bytes stay valid until `recycle`. */
   take(): Batch[] {
     this.#close();
     const batches = this.#full;
@@ -120,7 +124,7 @@ export class WriteBuffer {
     return batches;
   }
 
-  /** The memory of a written batch is used again. */
+  /** Takes back the memory of a written batch for reuse. */
   recycle(batch: Batch): void {
     const bytes = new Uint8Array(batch.records.buffer);
     if (bytes.length <= BUFFER_BYTES_KEPT && bytes.length > (this.#spare?.length ?? 0))

@@ -12,23 +12,23 @@ import { headerChain } from './header.ts';
 import { type ChainedOffset, encodeMark, type UnitEnd } from './mark.ts';
 import type { Batch } from './write-buffer.ts';
 
-/** The log goes on in this segment, or in a new one that follows it. */
+/** The point at which writing continues after recovery, in the same segment or a new one. */
 export interface Tail {
-  /** All records up to here are durable. */
+  /** The position up to which all records are durable. */
   readonly end: LogEnd;
-  /** The next mark goes to this slot. */
+  /** The slot for the next durability marker. */
   readonly slot: 0 | 1;
   readonly sequence: number;
 }
 
-/** There is no segment to go on in, or a part of it is lost. */
+/** The tail of a log that has no segment to continue in, or has lost data to corruption. */
 export const NO_TAIL: Tail = {
   end: { segment: 0, offset: 0, chain: 0 },
   slot: 0,
   sequence: 1,
 };
 
-/** The system's cache may hold these bytes of a segment while the disk lacks them. */
+/** A byte range of a segment that may be in the OS page cache but not on disk. */
 export interface UncertainBytes {
   readonly from: number;
   readonly to: number;
@@ -36,52 +36,57 @@ export interface UncertainBytes {
 
 export interface Opening {
   readonly tail: Tail;
-  /** The log ended here when it was read back. */
+  /** The end of the records that recovery read back. */
   readonly end: LogEnd;
-  /** A last flush that does not read back whole went up to here. */
+  /** The end of a last flush that can't be read back whole, or null. */
   readonly tornEnd: ChainedOffset | null;
   /**
-   * If this is true, the first flush begins a segment that counts only once all that it holds is
+   * Whether the first flush starts a new segment, which counts only once all of its content is
    * durable.
    */
   readonly beginsSegment: boolean;
   /**
-   * If a part of the log is lost, these kept bytes are not known to be durable. Without a loss this
-   * is null.
+   * After corruption: the kept bytes that are not known to be durable. Null if nothing is corrupt.
    */
   readonly uncertain: UncertainBytes | null;
 }
 
-/** Each step calls `next` once it is durable, and never if it fails. */
+/**
+ * Writes to the votes file that are part of a log flush. Each step calls `next` once it is durable,
+ * and never if it fails.
+ */
 export interface FlushSteps {
-  /** This step is done before anything else is written. */
+  /** The step that completes before anything else is written. */
   readonly before: ((next: () => void) => void) | null;
   /**
-   * This step runs while the records are written, or after the very first ones. The flush waits for
-   * both.
+   * The step that runs concurrently with the write of the records, or after it in a log's very
+   * first flush. The flush waits for both.
    */
   readonly beside: ((next: () => void) => void) | null;
-  /** This step is done once all else is durable. */
+  /** The step that runs once everything else is durable. */
   readonly after: ((next: () => void) => void) | null;
 }
 
 /**
- * The writer brings batches to the disk in order. Each step begins when the one before has
- * completed; only closing marks and seals are waited for by nobody.
+ * Writes and syncs record batches and durability markers in a crash-safe order. Each step starts
+ * when the previous one has completed, except that nothing waits for closing or sealing markers.
  */
 export class Writer {
   readonly #disk: Disk;
   readonly #segmentBytes: number;
   readonly #zeros: Uint8Array;
   readonly #opening: Opening;
-  /** All records up to here are durable. */
+  /** The position up to which all records are durable. */
   #end: LogEnd;
-  /** The next mark gets this slot and sequence. */
+  /** The slot for the next durability marker. */
   #slot: 0 | 1;
   #sequence: number;
-  /** This is how far the units' logs go with the flush under way, or with the last one. */
+  /** Each unit's last log position as of the current or last flush. */
   #ends: readonly UnitEnd[] = [];
-  /** The file is already this long, so a write below it changes no size. */
+  /**
+   * The current segment file's size, including preallocated zeros. A write below it doesn't extend
+   * the file.
+   */
   #filledEnd: number;
   #opened: boolean;
   #busy = false;
@@ -102,12 +107,12 @@ export class Writer {
     this.#opened = tail.end.segment === 0 && !beginsSegment;
   }
 
-  /** This is false until all that recovery read is known to be durable. */
+  /** Whether everything that recovery read back is known to be durable. */
   get opened(): boolean {
     return this.#opened;
   }
 
-  /** All records up to here are durable, or may have been before the start. */
+  /** The position up to which all records are durable, or may have been before the restart. */
   get end(): LogEnd {
     const { tail, end, tornEnd } = this.#opening;
     return this.#opened || tail === NO_TAIL ? this.#end : { ...end, ...tornEnd };
@@ -122,8 +127,8 @@ export class Writer {
   }
 
   /**
-   * `done` comes when everything is durable, or with the first error; after an error nothing more
-   * is written. `ends` says how far the units' logs go with this flush.
+   * Performs one flush. `done` is called when everything is durable, or with the first error, after
+   * which nothing more is written. `ends` holds each unit's last log position as of this flush.
    */
   write(
     batches: readonly Batch[],
@@ -144,8 +149,8 @@ export class Writer {
       if (after === null) this.#finish();
       else after(() => this.#finish());
     };
-    // The votes follow the very first segment: without a segment they would look like the rest of a
-    // lost log.
+    // The votes are written after the very first segment, because without a segment they would
+    // suggest a lost log.
     const isFirst = this.#end.segment === 0;
     const recordsDone = () => {
       finished();
@@ -164,7 +169,10 @@ export class Writer {
     else before(start);
   }
 
-  /** More records will probably be written soon after the flush under way. */
+  /**
+   * Skips the current flush's closing durability marker, because another flush will probably follow
+   * soon.
+   */
   announceFlush(): void {
     this.#isFollowed = true;
   }
@@ -175,7 +183,10 @@ export class Writer {
     if (isOwed) this.#writeClosingMark();
   }
 
-  /** A failure of the votes file or of a removal stops the writer too. */
+  /**
+   * Stops the writer for good, and fails the current flush. It is also called if the votes file or
+   * a segment's removal fails.
+   */
   fail(cause: Error): void {
     if (this.#failure !== null) return;
     this.#failure = new LogError(
@@ -190,8 +201,9 @@ export class Writer {
   }
 
   /**
-   * What is kept of a damaged log is written again where it lies. If a power cut tears it, the next
-   * start finds the damage again, and learns from the marks how far each unit's log went.
+   * Rewrites in place the kept part of a corrupt log that may not be durable. If a power cut tears
+   * it, the next startup finds the corruption again, and learns from the durability markers how far
+   * each unit's log went.
    */
   #rewriteUncertain(next: () => void): void {
     const { end, uncertain } = this.#opening;
@@ -205,8 +217,8 @@ export class Writer {
   }
 
   /**
-   * The header is written last: a file without one is no segment, so until then the log is what it
-   * was before.
+   * Writes a new segment atomically: the records first, the header last. A file without a header is
+   * not a segment, so the log is unchanged until then.
    */
   #beginSegmentWhole({ header, segment, offset, records, end }: Batch, next: () => void): void {
     check(header !== null, 'a segment begins with its header');
@@ -223,7 +235,10 @@ export class Writer {
     this.#writeDurably(name, offset, records, whole);
   }
 
-  /** A mark must say that all up to the end is durable before anything follows. */
+  /**
+   * Writes and syncs a marker that declares everything up to the end durable, before any new
+   * records follow.
+   */
   #markDurable(next: () => void): void {
     const marked = this.#unlessFailed(() => {
       this.#switchSlot();
@@ -246,7 +261,7 @@ export class Writer {
     else this.#beginSegment(batch, batch.header, next);
   }
 
-  /** The next segment's header is durable before anything else of it is written. */
+  /** Starts a new segment by making its header durable, before anything else is written to it. */
   #beginSegment(batch: Batch, header: Uint8Array, next: () => void): void {
     const name = segmentName(batch.segment);
     const synced = this.#unlessFailed(() => {
@@ -298,16 +313,16 @@ export class Writer {
   }
 
   /**
-   * Call this only once the mark just written is durable: that mark vouches for the log while the
-   * other one is overwritten.
+   * Switches to the other marker slot. Call it only once the marker just written is durable,
+   * because that marker must survive while the other is overwritten.
    */
   #switchSlot(): void {
     this.#slot = this.#slot === 0 ? 1 : 0;
   }
 
   /**
-   * A sealed segment tells a later start that a missing next segment is a lost one. Nobody waits
-   * for the seal.
+   * Marks the current segment as having a successor, so that recovery detects if the successor is
+   * missing. Nothing waits for this write.
    */
   #sealSegment(): void {
     const { segment } = this.#end;
@@ -322,7 +337,7 @@ export class Writer {
     this.#busy = false;
     const done = this.#done;
     done(null);
-    // The mark of another flush says the same as a closing mark, and would have to wait for it.
+    // The next flush's marker makes a closing marker redundant, and would have to wait for it.
     if (!this.#busy && !this.#isFollowed) this.#writeClosingMark();
   }
 
@@ -333,7 +348,7 @@ export class Writer {
     this.#disk.write(segmentName(this.#end.segment), offset, chunks, nothing);
   }
 
-  /** The result is a completion that goes on to `next` unless something has failed. */
+  /** Returns a disk callback that calls `next` unless this or an earlier operation has failed. */
   #unlessFailed(next: () => void): DiskDone {
     return (error) => {
       if (error !== null) this.fail(error);

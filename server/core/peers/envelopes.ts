@@ -2,7 +2,10 @@ import { invariant } from '../../../consensus/invariant.ts';
 import type { Heartbeat, HeartbeatReply, ServerId } from '../../../consensus/types.ts';
 import { ACK_NUMBERS, BEAT_NUMBERS, type EnvelopeMessage } from './messages.ts';
 
-/** Every envelope of a turn says the same of its sender. */
+/**
+ * The fields of a heartbeat envelope that describe its sender. They are the same in all envelopes
+ * of one flush.
+ */
 export type EnvelopeHead = Pick<
   EnvelopeMessage,
   | 'epoch'
@@ -20,29 +23,33 @@ interface Waiting {
   readonly to: ServerId;
   readonly beats: number[];
   readonly acks: number[];
-  /** `sentUs` of the peer's envelope that is to be answered; 0 if there is none. */
+  /** `sentUs` of the peer's envelope that is to be echoed, or 0 if there is none. */
   echoUs: number;
-  /** That envelope came at this time, on this server's clock. */
+  /** Local arrival time of the peer's envelope that is to be echoed. */
   heardUs: number;
-  /** The envelope leaves with the next flush. Otherwise it waits for this server's own heartbeat. */
+  /**
+   * Whether the envelope is sent with the next flush, instead of with this server's next heartbeat.
+   */
   isUrgent: boolean;
 }
 
 /**
- * Gathers the heartbeats of all groups, and their answers, into one envelope for each peer and
- * turn. The groups don't notice: each sends and receives heartbeats of its own.
- *
- * An answer rides on this server's next heartbeat, unless a read waits for it.
+ * Coalesces the heartbeats of all Raft groups, and their replies, into one message (envelope) per
+ * peer and event-loop iteration. The groups don't notice. A reply is piggybacked on this server's
+ * next heartbeat, unless a read waits for it.
  */
 export class Envelopes {
   readonly #peers: () => readonly ServerId[];
   readonly #head: () => EnvelopeHead;
-  /** These wait to be sent, ascending by peer. */
+  /** The unsent envelopes, sorted by peer. */
   #waiting: Waiting[] = [];
   #isDue = false;
   #hasSome = false;
 
-  /** `peers` hear from this server even if no group has anything to say. The list may change. */
+  /**
+   * `peers` returns the servers that get a heartbeat even if no group has anything for them. The
+   * list may change.
+   */
   constructor(peers: () => readonly ServerId[], head: () => EnvelopeHead) {
     this.#peers = peers;
     this.#head = head;
@@ -59,22 +66,25 @@ export class Envelopes {
     if (readContext > 0) this.hurry(to);
   }
 
-  /** The peer's envelope is to be answered, even if no group has an answer. */
+  /**
+   * Schedules an echo of a peer's envelope, even if no group has a reply. The peer measures its
+   * round trip by it.
+   */
   echo(to: ServerId, sentUs: number, nowUs: number): void {
     const waiting = this.#of(to);
     waiting.echoUs = sentUs;
     waiting.heardUs = nowUs;
   }
 
-  /** The next `flush` sends what waits for this peer. */
+  /** Makes the next `flush` send whatever is waiting for this peer. */
   hurry(to: ServerId): void {
     this.#of(to).isUrgent = true;
     this.#hasSome = true;
   }
 
   /**
-   * The next `flush` sends an envelope to every peer, even if this server leads nothing, because
-   * peers want to know that it lives.
+   * Makes the next `flush` send an envelope to every peer, as a keepalive, even if this server
+   * leads nothing.
    */
   due(): void {
     this.#isDue = true;
@@ -92,9 +102,10 @@ export class Envelopes {
     for (const peer of due) this.#of(peer);
     for (const { to, beats, acks, echoUs: askedUs, heardUs, isUrgent } of this.#waiting) {
       if (!isUrgent && !this.#isDue) continue;
-      // The peer takes the round trip from the echo, so the time that it has waited here is added.
+      // Add the time for which the echo has waited here, so that the peer measures only the network
+      // round trip.
       const echoUs = askedUs === 0 ? 0 : askedUs + head.sentUs - heardUs;
-      // A mere answer is not answered, or two servers would keep each other busy for ever.
+      // An envelope with only replies is not answered, or two servers would ping-pong for ever.
       const wantsAnswer = beats.length > 0 || due.includes(to);
       const sentUs = wantsAnswer ? head.sentUs : 0;
       send(to, { type: 'envelope', ...head, sentUs, echoUs, beats, acks });
@@ -115,7 +126,7 @@ export class Envelopes {
   }
 }
 
-/** Gives each heartbeat of the envelope to the consensus of its group. */
+/** Unpacks the envelope's Raft heartbeats, and calls `step` for each. */
 export function eachBeat(
   message: EnvelopeMessage,
   from: ServerId,

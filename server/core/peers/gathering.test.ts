@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { GATHER_MS_MAX, GATHER_UNANSWERED_MIN as MANY } from '../limits.ts';
 import { Gathering } from './gathering.ts';
 
-it('lets only a busy gateway wait, for a share of what answers take, and then sends all', () => {
+it('delays only a busy gateway, for a fraction of the response time, and then sends all', () => {
   const gathering = new Gathering();
   const waits = (nowMs: number, unanswered: number, answerMs: number) => {
     gathering.beginTurn();
@@ -15,7 +15,7 @@ it('lets only a busy gateway wait, for a share of what answers take, and then se
   expect(waits(5 + GATHER_MS_MAX, MANY, 5_000)).toEqual([false, false]);
 });
 
-it('lets no unit with quick answers take the turns of one with slow answers', () => {
+it('lets no unit with fast responses starve one with slow responses', () => {
   const gathering = new Gathering();
   const slowSent = Array.from({ length: 40 }, (_, nowMs) => {
     gathering.beginTurn();

@@ -2,24 +2,27 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { GATHER_ANSWER_SHARE, GATHER_MS_MAX, GATHER_UNANSWERED_MIN } from '../limits.ts';
 
 /**
- * Lets the requests of a busy gateway wait a little, so that they go to a leader together. A frame
- * costs its receiver as much as dozens of transfers do. With many servers a leader would spend most
- * of its time on the small frames of gateways that have time to send one in each turn.
+ * Delays a busy gateway's requests briefly, to send them to a leader in fewer, larger messages
+ * (like Nagle's algorithm). A frame costs its receiver as much as dozens of transfers, so with many
+ * servers a leader would spend most of its time on small frames.
  */
 export class Gathering {
   readonly #sentMs = new Map<ServerId, number>();
   /**
-   * One verdict holds for all units of a server in a turn. A unit with quick answers could else
-   * take every turn before one with slow answers is due.
+   * By server: whether its requests wait in this event-loop iteration. One decision covers all its
+   * units, or a unit with fast responses would starve one with slow responses.
    */
   readonly #waits = new Map<ServerId, boolean>();
 
-  /** Call this before the requests of a turn are sent. */
+  /** Resets the decisions. Call it in each event-loop iteration before requests are sent. */
   beginTurn(): void {
     if (this.#waits.size > 0) this.#waits.clear();
   }
 
-  /** `unanswered` counts the requests of the whole gateway, and `answerMs` is what one takes now. */
+  /**
+   * Whether requests to `to` should wait. `unanswered` counts the whole gateway's requests, and
+   * `answerMs` is the current response time.
+   */
   mustWait(to: ServerId, nowMs: number, unanswered: number, answerMs: number): boolean {
     if (unanswered < GATHER_UNANSWERED_MIN) return false;
     const waitMs = Math.min(GATHER_MS_MAX, answerMs * GATHER_ANSWER_SHARE);

@@ -15,8 +15,8 @@ function asked(says: Readonly<Record<number, number>>, times: number): number[] 
   });
 }
 
-describe('a server without a copy', () => {
-  it('asks the listed servers in turn', () => {
+describe('a server without a replica', () => {
+  it('tries the listed servers in rotation', () => {
     expect(asked({}, 4)).toEqual([4, 5, 6, 4]);
   });
 

@@ -2,40 +2,46 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { HINTS_IN_A_ROW_MAX, LEADERLESS_ASK_MS, REFUSED_MS_MAX } from '../limits.ts';
 
 /**
- * Finds out whom to ask as the leader of a unit: from the own replica, from refusals, and where this
- * server has no copy from the registry's list.
+ * Tracks which server to send a unit's requests to: the leader that the local replica knows, else
+ * the one that a refusal has named, else the unit's servers in rotation.
  */
 export class LeaderLookup {
   readonly #known: () => ServerId;
   readonly #listed: () => readonly ServerId[];
-  /** A refusal named this leader; it counts if the own replica knows none. */
+  /**
+   * The leader named in the last refusal, or 0. It is used if the local replica knows no leader, or
+   * a stale one.
+   */
   #named: ServerId = 0;
-  /** This many refusals have named a leader since a leader last answered. */
+  /**
+   * Number of consecutive redirects from one named leader to another, since a leader last
+   * responded.
+   */
   #hints = 0;
-  /** The listed servers are asked in turn, and this one is next; 0 stands for the first. */
+  /** The next of the unit's listed servers to try. 0 means the first. */
   #guess: ServerId = 0;
   /**
-   * This server says itself that another one leads, while the own replica still takes it for the
-   * leader: perhaps the own replica is no member any more. It is 0 if there is no such server.
+   * A server that the local replica still takes for the leader, although it has named another
+   * leader itself. The local replica may have been removed from the group. 0 if there is none.
    */
   #former: ServerId = 0;
-  /** The leader that the own replica last knew. */
+  /** The last leader that the local replica knew. */
   #last: ServerId = 0;
-  /** Since when no leader is known; null while one is. */
+  /** Since when no leader has been known, or null while one is. */
   #unknownSinceMs: number | null = null;
-  /** A peer is not asked before this time who leads the unit. */
+  /** Earliest time at which a peer is next asked who leads the unit. */
   #askDueMs = 0;
 
   /**
-   * `known` gives the leader that the own replica knows; 0 if it knows none. `listed` gives the
-   * servers that have the unit, or none if the own replica will hear of the next leader by itself.
+   * `known` returns the leader that the local replica knows, or 0. `listed` returns the servers
+   * that hold the unit, or none if the local replica will learn of the next leader by itself.
    */
   constructor(known: () => ServerId, listed: () => readonly ServerId[]) {
     this.#known = known;
     this.#listed = listed;
   }
 
-  /** The server to ask; 0 if there is none. */
+  /** The server to send requests to, or 0 if there is none. */
   get current(): ServerId {
     const known = this.#known();
     const leader = known === this.#former ? this.#named || known : known || this.#named;
@@ -44,24 +50,30 @@ export class LeaderLookup {
     return listed.includes(this.#guess) ? this.#guess : (listed[0] ?? 0);
   }
 
-  /** True if the server to ask comes from a refusal or the list, and the own replica doesn't know it. */
+  /**
+   * Whether `current` comes from a refusal's hint or the list of the unit's servers, rather than
+   * from the local replica.
+   */
   get isHearsay(): boolean {
     const { current } = this;
     return current !== 0 && (current === this.#named || this.#known() === 0);
   }
 
-  /** The server has answered as the leader. */
+  /** Records that a server has responded as the leader. */
   answered(by: ServerId): void {
     this.#hints = 0;
     this.#guess = by;
   }
 
-  /** The server `by` does not lead, and says that `leader` does; 0 if it can't tell. */
+  /**
+   * Records that `by` refused a request because it is not the leader. `leader` is its hint, or 0.
+   */
   refused(by: ServerId, leader: ServerId): void {
-    // A server that was passed over refuses its other requests too, and must not lead back.
+    // A server that was already skipped refuses its other requests too, and these refusals must not
+    // redirect again.
     if (by !== this.current && this.#listed().length > 0) return;
     if (by === this.#named && leader !== 0) this.#hints += 1;
-    // Servers whose registries lag may name each other for ever.
+    // Servers with stale copies of the registry may name each other for ever.
     if (leader === 0 || this.#hints > HINTS_IN_A_ROW_MAX) {
       this.forget(by);
       return;
@@ -71,7 +83,10 @@ export class LeaderLookup {
     if (by === this.#known()) this.#former = by;
   }
 
-  /** The server no longer counts as leader just because a refusal or the list names it. */
+  /**
+   * Stops treating `server` as the leader on the strength of a hint or the list, and moves on to
+   * the next.
+   */
   forget(server: ServerId): void {
     if (this.#named === server) {
       this.#named = 0;
@@ -80,7 +95,10 @@ export class LeaderLookup {
     if (this.#named === 0) this.#passOver(server);
   }
 
-  /** Says whether the own replica knows a new leader, and if so, whether it had known another. */
+  /**
+   * Polls the local replica's leader. Returns 'first' if it knows its first leader, 'changed' if it
+   * knows a different one, and 'same' otherwise.
+   */
   update(nowMs: number): 'same' | 'first' | 'changed' {
     const known = this.#known();
     if (known !== this.#former) this.#former = 0;
@@ -94,7 +112,10 @@ export class LeaderLookup {
     return change;
   }
 
-  /** True if it is time to ask a peer who leads the unit; the next time comes a little later. */
+  /**
+   * Whether to ask a peer who leads the unit, because no leader has been known for a while. It
+   * returns true at most once per REFUSED_MS_MAX.
+   */
   mayAskPeer(nowMs: number): boolean {
     const unknownMs = nowMs - (this.#unknownSinceMs ?? nowMs);
     if (unknownMs < LEADERLESS_ASK_MS || nowMs < this.#askDueMs) return false;
@@ -102,7 +123,10 @@ export class LeaderLookup {
     return true;
   }
 
-  /** Many requests may be refused by one server, and the turn must pass on once only. */
+  /**
+   * Advances the rotation past `server`, unless it has moved on already: one server may refuse many
+   * requests.
+   */
   #passOver(server: ServerId): void {
     const listed = this.#listed();
     const at = Math.max(0, listed.indexOf(this.#guess));

@@ -4,13 +4,13 @@ import { ENTRY_BYTES_MAX, WORD_BYTES } from '../../../ledger/layout.ts';
 import { BEAT_NUMBERS, type PeerMessage, ReplyOutcome } from './messages.ts';
 
 const OUTCOMES: ReadonlySet<number> = new Set(Object.values(ReplyOutcome));
-/** A reply never answers more requests than sub-batches fit into one message. */
+/** Maximum number of requests that one reply may cover. No message holds more sub-batches. */
 const REPLY_COUNT_MAX = 1 << 17;
 
 /**
- * Says why no server that keeps to the rules can have sent this message; null if one can. Such a
- * message ends the connection that it came over, never the process. Consensus must not see it,
- * because it would take the contradiction for a bug of its own.
+ * Validates a peer's message. Returns why no correct server can have sent it, or null if it is
+ * valid. An invalid message ends its connection, never the process. It must not reach Raft, which
+ * would treat the contradiction as a bug of its own.
  */
 export function messageProblem(message: PeerMessage): string | null {
   switch (message.type) {
@@ -30,7 +30,7 @@ export function messageProblem(message: PeerMessage): string | null {
     case 'relay':
       return messageProblem(message.message);
     default:
-      return null; // The server that a request is for refuses it if need be, and logs that.
+      return null; // A request is validated, and if need be refused and logged, by the server that it is for.
   }
 }
 

@@ -1,8 +1,8 @@
 import type { Heartbeat, HeartbeatReply, Message, ServerId } from '../../../consensus/types.ts';
 
 /**
- * All messages between servers; proto/evenkeel/v1/peer.proto says the same of the wire. Byte arrays
- * are never changed once sent, so senders and receivers may share them.
+ * Any message between servers. proto/evenkeel/v1/peer.proto defines the wire format. Byte arrays
+ * are never modified once sent, so sender and receiver may share them.
  */
 export type PeerMessage =
   | RaftMessage
@@ -13,8 +13,8 @@ export type PeerMessage =
   | SnapshotMessage;
 
 /**
- * A consensus message of one unit's group. Heartbeats and their replies travel in envelopes
- * instead.
+ * A Raft message of one unit's group, except heartbeats and their replies, which travel in an
+ * EnvelopeMessage.
  */
 export interface RaftMessage {
   readonly type: 'raft';
@@ -22,128 +22,172 @@ export interface RaftMessage {
   readonly message: Exclude<Message, Heartbeat | HeartbeatReply>;
 }
 
-/** Each group takes this many numbers in an envelope's list. */
+/** Numbers per heartbeat in `EnvelopeMessage.beats`. */
 export const BEAT_NUMBERS = 4;
 export const ACK_NUMBERS = 3;
 
 /**
- * One message with the heartbeats of all groups. Each server sends one to every peer with each
- * heartbeat, whatever it leads, and at once for a round of reads.
+ * The coalesced heartbeats of all Raft groups, with the sender's health. Each server sends one to
+ * every peer per heartbeat interval, even if it leads nothing, and at once for a ReadIndex round.
  */
 export interface EnvelopeMessage {
   readonly type: 'envelope';
-  /** The epoch changes with each process of the sender. */
+  /** Identifies the sender's process, and changes when it restarts. */
   readonly epoch: number;
   /**
-   * The sender's monotonic clock in us, which the receiver echoes. A mere answer has 0
-   * here, and is not answered.
+   * The sender's monotonic clock in µs, which the receiver echoes. 0 in an envelope with only
+   * replies, which is not echoed.
    */
   readonly sentUs: number;
-  /** `sentUs` of the envelope that this one answers, plus the time since that came; 0 for none. */
+  /**
+   * `sentUs` of the envelope being echoed, plus the time since it arrived. 0 if nothing is echoed.
+   */
   readonly echoUs: number;
   /** The sender's wall clock, in ms since 1970. */
   readonly wallMs: number;
-  /** How far the sender's log is durable, as `Log.promisedEnd` counts. */
+  /** The position up to which the sender's log is durable (`Log.promisedEnd`). */
   readonly logEnd: number;
-  /** True if the sender's disk, event loop or clock could not be relied on lately. */
+  /**
+   * Whether the sender has recently had a health problem, such as a stalled disk or a wrong clock.
+   */
   readonly isUnhealthy: boolean;
   /** The longest recent stall of the sender's disk or event loop, in whole ms. */
   readonly stoodMs: number;
-  /** The newest rules that the sender can apply (Release). */
+  /** The newest cluster version that the sender supports. */
   readonly ruleVersion: number;
-  /** True if the sender has no memory for more accounts. Only refused releases leave this out. */
+  /**
+   * Whether the sender has no memory for more accounts. Only releases that are too old to connect
+   * omit it.
+   */
   readonly isMemoryFull?: boolean;
-  /** True if it has none for those of running loans either. This needs RuleVersion.memoryReserve. */
+  /**
+   * Whether the sender has also used up its memory reserve for the accounts of running loans. Set
+   * only from RuleVersion.memoryReserve on.
+   */
   readonly isReserveSpent?: boolean;
-  /** Each heartbeat is four numbers: unit, term, commit and read context. */
+  /** The heartbeats, 4 numbers each: unit, term, commit index and ReadIndex context. */
   readonly beats: readonly number[];
-  /** Each reply to a heartbeat is three numbers: unit, term and read context. */
+  /** The heartbeat replies, 3 numbers each: unit, term and ReadIndex context. */
   readonly acks: readonly number[];
 }
 
 export const RequestKind = {
   /**
-   * The body holds sub-batches (ledger/layout.ts), one after the other, to be proposed in this
-   * order.
+   * Proposes writes. The body holds consecutive sub-batches (ledger/layout.ts), in the order to
+   * propose them.
    */
   propose: 1,
-  /** The body holds account ids of four words each. */
+  /** Looks up accounts. The body holds their ids, 4 words each. */
   lookupAccounts: 2,
-  /** The body holds transfer ids of four words each. */
+  /** Looks up transfers. The body holds their ids, 4 words each. */
   lookupTransfers: 3,
   /**
-   * The body holds transfer ids of four words each. The answer has a word for each id
-   * (locateTransfers in reads/look-ups.ts).
+   * Asks which unit owns each of some transfers. The body holds their ids, 4 words each, and the
+   * response one word per id (reads/look-ups.ts).
    */
   locateTransfers: 5,
   /**
-   * The body holds the refs of requests that nobody waits for any more, a word each. There is no
-   * answer.
+   * Cancels requests that nobody waits for any more. The body holds their refs, one word each.
+   * There is no response.
    */
   cancel: 6,
   /**
-   * The body of accountTransfers, queryTransfers and queryAccounts is a filter (reads/filter.ts).
+   * Reads a page of an account's transfers. The body is a filter (reads/filter.ts), as it is for
+   * `queryTransfers` and `queryAccounts`.
    */
   accountTransfers: 4,
   queryTransfers: 16,
   queryAccounts: 17,
-  /** The body has BALANCE_QUERY_WORDS words (reads/account-balance.ts). */
+  /**
+   * Reads an account's balance. The body has BALANCE_QUERY_WORDS words (reads/account-balance.ts).
+   */
   accountBalance: 18,
-  /** The body has CROSSINGS_QUERY_WORDS words (unit/open-crossings.ts). */
+  /**
+   * Lists the unit's unfinished cross-unit transfers. The body has CROSSINGS_QUERY_WORDS words
+   * (unit/open-crossings.ts).
+   */
   openCrossings: 19,
-  /** The body has SEAL_QUERY_WORDS words (reads/seal.ts). */
+  /**
+   * Reads the unit's epoch seal (balance snapshot). The body has SEAL_QUERY_WORDS words
+   * (reads/seal.ts).
+   */
   seal: 20,
-  /** Asks for the unit's members. There is no body; the answer is a MembersReport as JSON. */
+  /**
+   * Asks for the unit's Raft membership. There is no body; the response is a MembersReport as JSON.
+   */
   members: 21,
-  /** The body is a step of a consistent read (reads/consistent-reads.ts). */
+  /**
+   * One step of a read that is consistent across units. reads/consistent-reads.ts defines the body.
+   */
   consistent: 22,
-  /** The body holds keys of NOTE_KEY_WORDS each, and the answer the packed notes found. */
+  /**
+   * Looks up transfer notes. The body holds keys of NOTE_KEY_WORDS each, and the response the
+   * packed notes found.
+   */
   notes: 23,
-  /** Asks which rules the unit follows. There is no body; the answer is one word. */
+  /** Asks for the unit's cluster version. There is no body; the response is one word. */
   rules: 24,
-  /** The body is a query of reads/old-notes.ts. */
+  /**
+   * Finds the notes that the unit still stores for archived transfers. reads/old-notes.ts defines
+   * the body.
+   */
   oldNotes: 25,
   /**
-   * Proposes one sub-batch, and asks for partial results. Once the sender has some, it repeats the
-   * request without a body, so that nothing is tried again whose caller has its answer.
+   * Proposes one sub-batch of coalesced, independent transfers, and asks for partial results. Once
+   * the sender has some, it resends the request without a body, so that no transfer is retried
+   * whose caller already has a result.
    */
   bundle: 26,
   /**
-   * Asks the registry to add a ledger. The body is the ledger; the answer is a LedgerOutcome and
-   * the ledger that is there (registry/request.ts).
+   * Asks the registry to add a ledger. The body is the ledger; the response is a LedgerOutcome and
+   * the stored ledger (registry/request.ts).
    */
   createLedger: 32,
   /** Asks the registry for all ledgers. There is no body. */
   listLedgers: 33,
   /**
    * Asks the registry to change the cluster. The body is a ClusterChange as JSON
-   * (registry/request.ts); the answer is empty, or a ChangeRefusal.
+   * (registry/request.ts); the response is empty, or a ChangeRefusal.
    */
   changeCluster: 34,
-  /** Asks the registry to change rights: an AccessRequest, answered by an AccessOutcome, as JSON. */
+  /**
+   * Asks the registry to change access rights. The body is an AccessRequest and the response an
+   * AccessOutcome, both as JSON.
+   */
   changeAccess: 35,
-  /** Asks the registry to change the layout: a LayoutRequest, answered by a LayoutAnswer, as JSON. */
+  /**
+   * Asks the registry to change unit placements or the commit rule. The body is a LayoutRequest and
+   * the response a LayoutAnswer, both as JSON.
+   */
   changeLayout: 36,
-  /** Asks the registry to store a ClusterHorizon, as JSON. The answer is null or a HorizonRefusal. */
+  /**
+   * Asks the registry to store an archive horizon: a ClusterHorizon, as JSON. The response is null
+   * or a HorizonRefusal.
+   */
   changeHorizon: 37,
-  /** Tells the registry a FeedReport, as JSON. The answer is as for `changeHorizon`. */
+  /**
+   * Reports a change feed's progress to the registry: a FeedReport, as JSON. The response is null
+   * or a HorizonRefusal.
+   */
   reportFeed: 38,
 } as const;
 
 /**
- * A request to the leader of a unit. It is sent again, perhaps to another server, if it is refused
- * or not answered.
+ * A request to a unit's leader. It is resent, perhaps to another server, if it is refused or times
+ * out.
  */
 export interface RequestMessage {
   readonly type: 'request';
   readonly unit: number;
   readonly kind: number;
   /**
-   * The sender's process, so that a restarted sender does not take an answer to its predecessor.
+   * Identifies the sender's process, so that a restarted sender ignores replies to its previous
+   * process.
    */
   readonly epoch: number;
   /**
-   * A u32 that names the request. The sub-batches of a propose are named ref, ref + 1 and so on.
+   * The request's id within the sender's process (u32). The sub-batches of a proposal have the ids
+   * ref, ref + 1 and so on.
    */
   readonly ref: number;
   readonly body: Uint8Array;
@@ -152,7 +196,7 @@ export interface RequestMessage {
 export const ReplyOutcome = {
   /** The body holds the results. */
   done: 0,
-  /** Nothing was done; ask `leader`, or any server if that is 0. */
+  /** Nothing was done. Retry at `leader`, or at any server if that is 0. */
   notLeader: 1,
   /** Leadership was lost meanwhile, so the request may or may not have been done. */
   unknown: 2,
@@ -160,30 +204,36 @@ export const ReplyOutcome = {
   overloaded: 3,
   /** Nothing was done, because the leader's disk is full and no other server could take over. */
   diskFull: 4,
-  /** The body holds a bundle's results so far, with `crossing_opened` for the rest. More follows. */
+  /**
+   * The body holds a coalesced request's results so far, with `crossing_opened` for the unfinished
+   * transfers. Another reply follows.
+   */
   partial: 5,
 } as const;
 
-/** A reply of outcome `done` answers one ref; any other answers `count` consecutive refs alike. */
+/**
+ * The reply to a RequestMessage. The outcome `done` covers one ref; any other outcome applies to
+ * `count` consecutive refs.
+ */
 export interface ReplyMessage {
   readonly type: 'reply';
   readonly unit: number;
-  /** The request's epoch comes back. */
+  /** The `epoch` of the request, which identifies the requester's process. */
   readonly epoch: number;
   readonly ref: number;
   readonly count: number;
   readonly outcome: number;
   readonly leader: ServerId;
   /**
-   * If the outcome is `done`, a propose gets results of RESULT_WORDS or RESULT_WITH_BALANCES_WORDS
-   * each, and a read gets rows.
+   * With the outcome `done`: a proposal's results (RESULT_WORDS or RESULT_WITH_BALANCES_WORDS
+   * each), or a read's rows.
    */
   readonly body: Uint8Array;
 }
 
 /**
- * A request or reply that goes from one server to another through a third, because the line between
- * the two is cut.
+ * A request or reply that is forwarded by a third server, because the link between `from` and `to`
+ * is down.
  */
 export interface RelayMessage {
   readonly type: 'relay';
@@ -194,52 +244,59 @@ export interface RelayMessage {
 
 export const SnapshotKind = {
   /**
-   * Asks the sender of the books for a copy. The body is the state that the receiver has already
+   * Requests a part of a snapshot. The body is the state that the receiver already has
    * (state-text.ts).
    */
   open: 1,
-  /** Answers `open`. The body is the state that is copied. */
+  /** Responds to `open`. The body is the state of the books that are being sent. */
   opened: 2,
-  /** Tells the sender that chunks below `sequence` have arrived. */
+  /** Acknowledges the chunks below `sequence`. */
   next: 3,
   /**
-   * Asks the sender for all chunks from `sequence` on once more, because nothing has come for a
+   * Asks the sender to resend all chunks from `sequence` on, because nothing has arrived for a
    * while.
    */
   again: 4,
   /** The body holds rows of a table. */
   chunk: 5,
-  /** Tells the receiver that there are `sequence` chunks. */
+  /** Ends a part of a snapshot. `sequence` is its number of chunks. */
   end: 6,
-  /** Tells the receiver that there is no copy. The body gives the reason for people. */
+  /** Refuses or aborts a snapshot. The body is the reason, as text. */
   refused: 7,
-  /** Tells the sender that the copy is complete or given up. */
+  /** Tells the sender that the part is complete or abandoned. */
   close: 8,
   /**
-   * These two find out whether a copy is needed (unit/comparison.ts). The body has the index of an
-   * entry and the sender's fingerprint after it, as doubles.
+   * Asks a replica to compare results, to detect divergence (unit/comparison.ts). The body has an
+   * entry's index and the sender's fingerprint after it, as doubles.
    */
   compare: 9,
+  /** Responds to `compare`, with the index and the responder's fingerprint. */
   compared: 10,
 } as const;
 
-/** A step in copying a unit's books to a replica that lags too far for the log (catch-up/). */
+/**
+ * A message of the protocol that sends a snapshot of a unit's books to a lagging or corrupt replica
+ * (catch-up/).
+ */
 export interface SnapshotMessage {
   readonly type: 'copy';
   readonly unit: number;
   readonly kind: number;
-  /** The receiver of the books chooses this u32. */
+  /** Id of this part's transfer (u32), chosen by the snapshot's receiver. */
   readonly session: number;
-  /** Chunks are numbered from 0. */
+  /** A chunk number, counted from 0. Its meaning depends on `kind`. */
   readonly sequence: number;
-  /** A chunk names its SnapshotTable here. */
+  /** In a chunk: the SnapshotTable that its rows belong to. */
   readonly table: number;
-  /** A chunk, and the end, carry the CRC-32 of the bodies of all chunks so far. */
+  /** In `chunk` and `end` messages: the running CRC-32 of the bodies of all chunks so far. */
   readonly crc: number;
   readonly body: Uint8Array;
 }
 
-/** Each lane has a connection of its own, so that heartbeats never queue behind bulk data. */
+/**
+ * The traffic class of a message between servers. Each has its own connection, so that heartbeats
+ * never queue behind bulk data.
+ */
 export type Lane = 'control' | 'bulk';
 
 export function laneOf(message: PeerMessage): Lane {

@@ -20,18 +20,18 @@ export interface PeerPortOptions {
   readonly clock: Clock;
   readonly heartbeatMs: number;
   readonly cluster: RelayOptions['cluster'];
-  /** Messages may be lost, late or doubled. */
+  /** Sends a message to a peer. It may be lost, delayed or duplicated. */
   readonly send: (to: ServerId, message: PeerMessage) => void;
-  /** This server says this of itself with its heartbeats. */
+  /** Returns what this server reports about itself in its heartbeats. */
   readonly head: () => Omit<EnvelopeHead, 'sentUs' | 'wallMs'>;
   readonly isInTouch: (peer: ServerId) => boolean;
 }
 
-/** Each message from a peer goes to one of these. */
+/** The callbacks to which PeerPort dispatches incoming messages. */
 export interface PeerHandlers {
   /**
-   * Notes what the peer says of itself. The result is true if it runs another process than the one
-   * that was heard before.
+   * Records a peer's heartbeat envelope. Returns true if the peer has restarted since its previous
+   * one.
    */
   heard(from: ServerId, message: EnvelopeMessage): boolean;
   restarted(peer: ServerId, epoch: number): void;
@@ -41,7 +41,10 @@ export interface PeerHandlers {
   copy(from: ServerId, message: SnapshotMessage): void;
 }
 
-/** All messages between this server and its peers pass through here. */
+/**
+ * Dispatches messages from peers, and sends Raft messages, requests and replies to them. It
+ * coalesces heartbeats, and relays requests around broken links.
+ */
 export class PeerPort {
   readonly silences: Silences;
   readonly #options: PeerPortOptions;
@@ -71,8 +74,9 @@ export class PeerPort {
   }
 
   /**
-   * Only the sender of a line has proved who it is. A server therefore passes on nothing in another
-   * name, and the receiver has its word for the origin, which must be a peer.
+   * Forwards or delivers a relayed message. Only the direct sender is authenticated, so a server
+   * forwards a message only from its originator. The final receiver trusts the relay about the
+   * origin, which must be a peer.
    */
   #relayed(sender: ServerId, relay: RelayMessage, handlers: PeerHandlers): void {
     const { self, cluster, send } = this.#options;
@@ -98,14 +102,14 @@ export class PeerPort {
 
   #open(from: ServerId, message: EnvelopeMessage, handlers: PeerHandlers): void {
     const { self, clock, heartbeatMs, isInTouch } = this.#options;
-    // The peer died and came back before its refused connection was noticed, so the groups that its
-    // old process led have no leader.
+    // The peer restarted before its death was noticed, so the groups that its old process led have
+    // no leader.
     if (handlers.heard(from, message)) handlers.restarted(from, message.epoch);
     eachBeat(message, from, self, (unit, beat) => handlers.receiveRaft(unit, beat));
     eachAck(message, from, self, (unit, ack) => handlers.receiveRaft(unit, ack));
     if (message.sentUs === 0) return;
     this.#envelopes.echo(from, message.sentUs, Math.round(clock.monotonicMs() * 1_000));
-    // Answers that ride on heartbeats may be two intervals apart, which must not look like silence.
+    // Piggybacked replies may be two heartbeat intervals apart, which must not look like silence.
     if (3 * heartbeatMs > PEER_FRESH_MS || !isInTouch(from)) this.#envelopes.hurry(from);
   }
 
@@ -115,44 +119,50 @@ export class PeerPort {
     else this.#options.send(message.to, { type: 'raft', unit, message });
   }
 
-  /** The message goes through another server while the line to the receiver is cut. */
+  /** Sends a request or reply, through a third server if the link to `to` is down. */
   send(to: ServerId, message: RequestMessage | ReplyMessage): void {
     invariant(to !== this.#options.self, 'a message for this server is sent to the network');
     this.#relay.send(to, message);
   }
 
-  /** A peer that may hear what this server can't; 0 if nobody is in touch. */
+  /**
+   * Returns a reachable peer, which may hear a leader that this server can't, or 0 if there is
+   * none.
+   */
   anyPeerInTouch(): ServerId {
     return this.#relay.anyPeerInTouch();
   }
 
   /**
-   * Call this each step. Messages to the peers in the result take another way from now on, and what
-   * was sent to them before may be lost.
+   * Checks for broken links; call it in every maintenance step. Returns the peers whose messages
+   * are relayed from now on. Messages already sent to them may be lost.
    */
   step(nowMs: number): readonly ServerId[] {
     return this.#relay.step(nowMs);
   }
 
-  /** With the next flush all peers hear from this server. */
+  /** Makes the next `sendHeartbeats` send an envelope to every peer. */
   announce(): void {
     this.#envelopes.due();
   }
 
-  /** True if `sendHeartbeats` has something to send. */
+  /** Whether `sendHeartbeats` has something to send. */
   get hasUrgent(): boolean {
     return this.#envelopes.hasUrgent;
   }
 
-  /** Call this once a turn, so that the heartbeats of all groups go out together. */
+  /**
+   * Sends the pending envelopes. Call it once per event-loop iteration, so that all groups'
+   * heartbeats travel together.
+   */
   sendHeartbeats(): void {
     this.#envelopes.flush(this.#options.send);
   }
 
   /**
-   * True if no other zone is heard. This server can then commit nothing of what it leads, and
-   * reaches no leader in another zone. It is asked every 100 ms, and says true from the second time
-   * on, because a process that stood still has yet to read what has come meanwhile.
+   * Whether all other zones are silent, so that this server can neither commit nor reach a leader
+   * elsewhere. Call it every 100 ms. It returns true only on the second such call in a row, because
+   * a stalled process must first read the messages that have arrived meanwhile.
    */
   isCutOff(): boolean {
     const { self, cluster } = this.#options;

@@ -6,27 +6,27 @@ export interface RelayOptions {
   readonly self: ServerId;
   readonly cluster: {
     readonly peers: readonly ServerId[];
-    /** Servers of one zone have the same number. */
+    /** Returns a number that identifies the server's zone. */
     zoneOf(server: ServerId): number;
   };
-  /** True if the peer answered lately, so that the line works both ways. */
+  /** Whether the peer has responded lately, so that the link works in both directions. */
   readonly isInTouch: (peer: ServerId) => boolean;
   readonly send: (to: ServerId, message: RequestMessage | ReplyMessage | RelayMessage) => void;
 }
 
 /**
- * Sends requests and replies through a third server while the line to their receiver is cut.
- * Consensus doesn't need this, because a majority is enough for it. But if the two ends of a cut
- * line lead a unit each, no money could move between those units. The third server keeps nothing: a
- * relayed message may be lost like any other, and is then repeated.
+ * Routes requests and replies through a third server while the direct link is down. Raft doesn't
+ * need this, because a majority suffices. But if the two ends of a broken link each lead a unit, no
+ * money could move between those units. The third server is stateless: a relayed message may be
+ * lost like any other, and is then resent.
  */
 export class Relay {
   readonly #options: RelayOptions;
-  /** These peers have not been in touch since these times. */
+  /** Since when each unreachable peer has been silent. */
   readonly #silentSinceMs = new Map<ServerId, number>();
-  /** Peers whose line counted as cut in the last step, ascending. */
+  /** The peers whose link counted as down in the last step, ascending. */
   #cutOff: readonly ServerId[] = [];
-  /** A request of each of these peers last came through a third server at this time. */
+  /** When a request from each peer last arrived through a relay. */
   readonly #relayedMs = new Map<ServerId, number>();
   #nowMs = 0;
   #timesAsked = 0;
@@ -36,8 +36,8 @@ export class Relay {
   }
 
   /**
-   * Call this each step. Messages to the peers in the result take another way from now on, and what
-   * was sent to them before may be lost.
+   * Checks for broken links; call it in every maintenance step. Returns the peers whose messages
+   * are relayed from now on. Messages already sent to them may be lost.
    */
   step(nowMs: number): readonly ServerId[] {
     const { cluster, isInTouch } = this.#options;
@@ -54,7 +54,10 @@ export class Relay {
     return this.#cutOff.filter((peer) => !before.includes(peer) && this.#via(peer) !== undefined);
   }
 
-  /** The peer has noticed a cut first. A direct reply would be lost, and its next try is seconds away. */
+  /**
+   * Records that a request arrived through a relay, so that replies are relayed too. The peer may
+   * have noticed a broken link first; a direct reply would be lost, and its retry is seconds away.
+   */
   requestCame(from: ServerId): void {
     this.#relayedMs.set(from, this.#nowMs);
   }
@@ -68,8 +71,8 @@ export class Relay {
   }
 
   /**
-   * A peer that may hear what this server can't, a different one each time; 0 if nobody is in
-   * touch.
+   * Returns one of the reachable peers, in rotation, or 0 if there is none. It may hear a leader
+   * that this server can't.
    */
   anyPeerInTouch(): ServerId {
     const inTouch = this.#inTouch();
@@ -77,7 +80,10 @@ export class Relay {
     return inTouch[this.#timesAsked % inTouch.length] ?? 0;
   }
 
-  /** A server in a third zone is preferred, because mostly the line between two zones is cut. */
+  /**
+   * Returns a reachable peer to relay through. A third zone is preferred, because usually the link
+   * between two zones is down.
+   */
   #via(to: ServerId): ServerId | undefined {
     const { self, cluster } = this.#options;
     const inTouch = this.#inTouch().filter((peer) => peer !== to);

@@ -83,7 +83,7 @@ describe('Router', () => {
     expect(answer).toThrow('one result answers several requests');
   });
 
-  it('sends the proposals of one turn to the leader in one message and tells their answers apart', () => {
+  it("sends one iteration's proposals to the leader in one message, and separates their responses", () => {
     const { state, router, answers, propose, reply } = setUp();
     propose('a', subBatch(10));
     propose('b', subBatch(20));
@@ -188,7 +188,7 @@ describe('Router', () => {
     expect(answers).toHaveLength(1);
   });
 
-  it('waits for a slow unit as it has come to know it, and less for a quick one', () => {
+  it("adapts its timeout to a unit's response time", () => {
     const { state, router, propose, reply, later } = setUp();
     const answerAfter = (ms: number) => {
       propose('known');
@@ -278,7 +278,7 @@ describe('words and bytes', () => {
   });
 });
 
-it('follows a former leader who names the next one, though its own replica has not heard of it', () => {
+it("follows a deposed leader's hint, though the local replica has not heard of the new leader", () => {
   const { state, router, answers, propose, reply, later } = setUp();
   propose('a');
   router.sendWaiting();
@@ -298,8 +298,8 @@ it('follows a former leader who names the next one, though its own replica has n
   expect(state.sent.at(-1)!.to).toBe(4);
 });
 
-describe('a router that repeats itself', () => {
-  it('says which request it means, and takes the first answer for both', () => {
+describe('a router that resends', () => {
+  it("keeps the request's ref, and takes the first response for both tries", () => {
     const { state, router, answers, propose, reply, later } = setUp();
     propose('a', subBatch(10));
     propose('b', subBatch(20));
@@ -331,7 +331,7 @@ describe('a router that repeats itself', () => {
 });
 
 describe('a router that may be cut off', () => {
-  it('has one request ask a peer who leads a unit that it hears nobody lead, and then sends them all there', () => {
+  it('asks a peer with one request who leads a leaderless unit, and then sends all requests there', () => {
     const { state, propose, reply, later } = setUp();
     state.leader = 0;
     propose('a');
@@ -354,7 +354,7 @@ describe('a router that may be cut off', () => {
   });
 });
 
-describe('a router on a server without a copy', () => {
+describe('a router on a server without a replica', () => {
   /** The first listed server names server 9 as the leader, and two requests go there. */
   function sentToNamed(outOfTouch: number[]) {
     const all = setUp();
@@ -369,7 +369,7 @@ describe('a router on a server without a copy', () => {
     return { ...all, asked: () => state.sent.map(({ to }) => to) };
   }
 
-  it('soon leaves a named leader that is out of touch, with all that it was asked', () => {
+  it('soon leaves a hinted leader that is unreachable, and resends all its requests', () => {
     const { state, later, asked } = sentToNamed([9]);
     expect(asked()).toEqual([4, 9, 9]);
     later(OUT_OF_TOUCH_ANSWER_MS / 2);
@@ -377,7 +377,7 @@ describe('a router on a server without a copy', () => {
     expect(splitSubBatches(asWords(state.sent[3]!.message.body))).toHaveLength(2);
   });
 
-  it('stays with one that answers by way of another server', () => {
+  it('stays with one that responds through a relay', () => {
     const { state, reply, later, asked } = sentToNamed([9]);
     reply(state.sent[1]!.message, {});
     later(2 * OUT_OF_TOUCH_ANSWER_MS);

@@ -1,27 +1,6 @@
 /**
- * This folder has the messages between servers (messages.ts) and the way of a request to the leader
- * of a unit. Connections and the wire format are in server/node/peers/. All that is assumed of them
- * is that a message arrives unchanged, if at all: it may be lost, late or doubled.
- *
- * The `Router` therefore delivers at least once. It asks the leader that the local replica knows,
- * or that a refusal or the unit's placement names (leader-lookup.ts), and asks again after a
- * refusal, a timeout, a lost connection or a change of leader. It does not give up by itself,
- * unless the caller has asked to hear of a full disk: whoever loses interest must cancel. A request
- * to this very server takes the same path, without the network.
- *
- * A request is named by its sender's epoch, which is new with each process, and a ref. The ref
- * stays the same until the request is refused, so a leader recognises a repeat, and a late answer
- * to an earlier try still counts. Proposals with consecutive refs share one message and are
- * answered one by one. The caller is answered at most once, but its request may be carried out
- * twice, so only requests for which that does no harm may be sent.
- *
- * Messages come in through `PeerPort`. It also packs the heartbeats of all groups into one envelope
- * for each peer (envelopes.ts), so that their number does not grow with the units. Envelopes carry
- * the sender's health and clock too, which leadership/ goes by. While the line to a peer is cut,
- * requests and replies go through a third server (relay.ts). Raft messages never do.
- *
- * A peer may be broken or of another release. The host checks each message with `messageProblem`
- * first, and drops the connection rather than let consensus see an impossible one.
+ * At-least-once delivery of requests to the leaders of units. README.md in this folder explains the
+ * design.
  */
 import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
@@ -44,14 +23,17 @@ import { LeaderLookup } from './leader-lookup.ts';
 import { type ReplyMessage, ReplyOutcome, RequestKind, type RequestMessage } from './messages.ts';
 
 /**
- * Called once with the answer and ReplyOutcome.done, or with diskFull if the caller asked to hear
- * of that; never called after cancel(). A bundle may get partial results first, and may then end
- * with the outcome `unknown`.
+ * Completion callback of a routed request. It is called once, with ReplyOutcome.done and the
+ * response, or with diskFull if the caller opted into that; never after cancel(). A coalesced
+ * request may get `partial` results first, and may then end with `unknown`.
  */
 export type RouterDone = (outcome: number, words: Uint32Array) => void;
 
 export interface SentRequest {
-  /** True if a leader had the request and gave no answer. */
+  /**
+   * Whether the request may have been executed, because a leader may have received it and gave no
+   * result.
+   */
   readonly mayBeDone: boolean;
   cancel(): void;
 }
@@ -60,41 +42,44 @@ export interface RouterOptions {
   readonly self: ServerId;
   readonly epoch: number;
   nowMs(): number;
-  /** The leader that this server's own replica of the unit knows; 0 if it knows none. */
+  /** Returns the leader that the local replica of the unit knows, or 0. */
   leaderOf(unit: number): ServerId;
-  /** These servers are asked in turn while no leader of the unit is known (LeaderLookup). */
+  /** Returns the servers to try in rotation while no leader of the unit is known. */
   listed(unit: number): readonly ServerId[];
-  /** This server's refusals name this one as the unit's leader; 0 if they name none. */
+  /** Returns the leader hint to include in this server's refusals for the unit, or 0. */
   hint(unit: number): ServerId;
   send(to: ServerId, message: RequestMessage | ReplyMessage): void;
-  /** True if leaders hear from so many gateways that these should gather their requests. */
+  /**
+   * Whether the cluster is large enough that gateways should delay requests briefly to batch them.
+   */
   hasManyPeers(): boolean;
   isInTouch(peer: ServerId): boolean;
-  /** A peer that may know a leader which this server doesn't; 0 if there is none. */
+  /** Returns a reachable peer, which may know a leader that this server doesn't, or 0. */
   anyPeerInTouch(): ServerId;
-  /** Hands this very server a request. Its reply comes back through `reply`. */
+  /** Delivers a request to this server itself. Its reply comes back through `Router.reply`. */
   receive(from: ServerId, message: RequestMessage): void;
 }
 
 /**
- * The caller gets this very object. A literal with a getter in its place would be kept by V8 until
- * the next full collection, with all that it refers to.
+ * The router's record of an unanswered request, which is also the caller's handle. A separate
+ * object literal with a getter would be kept by V8 until the next major GC, with everything that it
+ * refers to.
  */
 interface PendingRequest extends SentRequest {
   readonly unit: number;
   readonly kind: number;
   words: Uint32Array;
   readonly done: RouterDone;
-  /** The request may fail because the leader's disk is full. */
+  /** Whether the caller wants the request to fail if the leader's disk stays full. */
   readonly mayFail: boolean;
   mayBeDone: boolean;
   /**
-   * The ref stays the same until the request is refused, so that a leader recognises what it has
-   * already. It is null while no server has the request.
+   * The request's id. It stays the same across resends until the request is refused, so that a
+   * leader can deduplicate. Null while no server has the request.
    */
   ref: number | null;
   state: 'waiting' | 'sent' | 'ended';
-  /** A waiting request is not sent before this time. */
+  /** Earliest time at which a waiting request is sent. */
   dueMs: number;
   firstSentMs: number;
   sentMs: number;
@@ -105,37 +90,38 @@ interface PendingRequest extends SentRequest {
 
 interface UnitQueue {
   readonly unit: number;
-  /** Requests that are to be sent, in the order in which they came. */
+  /** Requests to be sent, in arrival order. */
   waiting: PendingRequest[];
   readonly leader: LeaderLookup;
-  /** A moving average of the time that answers take. */
+  /** Exponential moving average of the unit's response time. */
   answerMs: number;
 }
 
-/** New leaders are looked for this often, and overdue requests that often. */
+/** Interval at which the router checks for new leaders. */
 const SCAN_MS = 5;
+/** Interval at which the router checks for requests that have timed out. */
 const RESEND_SCAN_MS = 100;
 const NO_WORDS = new Uint32Array(0);
 
 /**
- * Takes requests to the leaders of units, and repeats them until they are answered. A leader that
- * still has the first one does no more work for a repeated one, and answers once
- * (UnansweredRequests). After a loss a request may be done twice, which does no harm: transfers are
- * told apart by their ids, decisions by their sequence, and reads change nothing.
+ * Sends requests to the leaders of units, and resends them until they are answered. A leader that
+ * still has the original deduplicates a resend, and responds once. After a loss a request may run
+ * twice, which is harmless because all are idempotent: transfers by their ids, decisions by their
+ * sequence numbers, and reads change nothing.
  */
 export class Router {
   readonly #options: RouterOptions;
-  /** Each queue is in both lists: one ascends by unit, the other is indexed by unit. */
+  /** The units' queues, sorted by unit. `#queueOf` has the same queues indexed by unit. */
   #queues: UnitQueue[] = [];
   #queueOf: (UnitQueue | undefined)[] = [];
   /**
-   * Requests by ref that were sent and have no answer, also those that wait to be sent again. They
-   * are only walked in the order of first sending.
+   * Sent but unanswered requests by ref, including those that wait to be resent. Iteration is in
+   * the order of first sending.
    */
   #sent = new Map<number, PendingRequest>();
   #nextRef = 1;
   readonly #gathering = new Gathering();
-  /** Requests that were cancelled since the last flush. */
+  /** Requests cancelled since the last `sendWaiting`, whose servers are still to be notified. */
   #cancelled: PendingRequest[] = [];
   #hasNew = false;
   #hasKept = false;
@@ -152,12 +138,15 @@ export class Router {
     return this.request(unit, RequestKind.propose, subBatch, done);
   }
 
-  /** Works as `propose`, but `done` is also told if the leader's disk stays full. */
+  /** Like `propose`, but ends with the outcome `diskFull` if the leader's disk stays full. */
   proposeOrFail(unit: number, subBatch: Uint32Array, done: RouterDone): SentRequest {
     return this.request(unit, RequestKind.propose, subBatch, done, true);
   }
 
-  /** Sends a read, or any other request that is a message of its own. */
+  /**
+   * Queues a request of any RequestKind for the unit's leader. With `mayFail`, it ends with the
+   * outcome `diskFull` if the leader's disk stays full.
+   */
   request(
     unit: number,
     kind: number,
@@ -200,7 +189,7 @@ export class Router {
     if (pending.ref !== null) this.#sent.delete(pending.ref);
   }
 
-  /** Counts the requests that wait for an answer or for a leader. */
+  /** Number of requests that wait for a response or for a leader. */
   get unanswered(): number {
     return this.#unanswered().length;
   }
@@ -213,24 +202,30 @@ export class Router {
     ];
   }
 
-  /** Counts the unanswered requests of each unit, the registry's first. */
+  /** Returns the number of unanswered requests, indexed by unit (0 is the cluster registry). */
   unansweredByUnit(units: number): number[] {
     const counts = new Array<number>(units + 1).fill(0);
     for (const { unit } of this.#unanswered()) counts[unit]! += 1;
     return counts;
   }
 
-  /** True if requests have come since the last flush. */
+  /** Whether there is new work since the last `sendWaiting`. */
   get hasNew(): boolean {
     return this.#hasNew;
   }
 
-  /** True if requests wait for their time, for a leader, or for the next flush. */
+  /**
+   * Whether any request waits to be sent: for its backoff, for a leader, or for the next
+   * `sendWaiting`.
+   */
   get hasWaiting(): boolean {
     return this.#hasNew || this.#hasKept;
   }
 
-  /** Sends what waits; proposals of one unit go together in one message. */
+  /**
+   * Sends the requests that are due. One unit's proposals are batched into as few messages as
+   * possible.
+   */
   sendWaiting(): void {
     this.#hasNew = false;
     this.#sendCancellations();
@@ -244,8 +239,8 @@ export class Router {
   }
 
   /**
-   * Answers requests that this server got as the leader of a unit. `request` may hold several
-   * sub-batches: this answers `count` of them, beginning `offset` after the first.
+   * Replies to a request that this server has received. `request` may hold several sub-batches: the
+   * reply covers `count` of them, starting at `offset`.
    */
   answer(
     to: ServerId,
@@ -273,7 +268,7 @@ export class Router {
     else this.#options.send(to, reply);
   }
 
-  /** For this server's own replies `from` is this server. */
+  /** Handles a reply to one or more requests. `from` may be this server itself. */
   reply(from: ServerId, message: ReplyMessage, words: Uint32Array): void {
     if (message.epoch !== this.#options.epoch) return;
     this.#heardMs.set(from, this.#options.nowMs());
@@ -295,7 +290,8 @@ export class Router {
         continue;
       }
       pending.mayBeDone ||= message.outcome === ReplyOutcome.unknown;
-      // The request waits to be sent again, or another server has it by now.
+      // Ignore the reply if the request already waits to be resent, or was sent to another server
+      // since.
       if (pending.state === 'waiting' || pending.sentTo !== from) continue;
       if (message.outcome === ReplyOutcome.partial) {
         pending.hasPartialResults = true;
@@ -309,29 +305,36 @@ export class Router {
     }
   }
 
-  /** Only its sender knows which transfers of a bundle with partial results may be tried again. */
+  /**
+   * Ends a coalesced request that has partial results with the outcome `unknown`, because only its
+   * caller knows which transfers may be retried.
+   */
   #giveUp(pending: PendingRequest): void {
     this.#cancel(pending);
     pending.done(ReplyOutcome.unknown, NO_WORDS);
   }
 
   /**
-   * True if the request was repeated for as long as another server could have needed to take over.
+   * Whether a request may now fail for a full disk: its caller allows that, and another server has
+   * had time to take over.
    */
   #hasTriedLongEnough({ mayFail, firstSentMs }: PendingRequest): boolean {
     return mayFail && this.#options.nowMs() - firstSentMs >= DISK_FULL_MS_MAX;
   }
 
   /**
-   * Call this when the server's process has ended, or when it has fallen silent: whatever it was
-   * asked is asked again.
+   * Resends all requests that were sent to `server`, and drops it as a guessed leader. Call it when
+   * its process has ended or it has become unreachable.
    */
   serverDown(server: ServerId): void {
     for (const { leader } of this.#queues) leader.forget(server);
     this.connectionLost(server);
   }
 
-  /** Call this when messages on their way to the server, or back, may be lost. */
+  /**
+   * Resends all requests that were sent to `server`. Call it when messages to or from it may have
+   * been lost.
+   */
   connectionLost(server: ServerId): void {
     this.#resend((pending) => pending.sentTo === server);
     this.#hasNew = true;
@@ -356,7 +359,7 @@ export class Router {
     return queue;
   }
 
-  /** Old answer times fade from the average. */
+  /** Updates the unit's moving average of response times. */
   #noteAnswerTime(pending: PendingRequest): void {
     const queue = this.#queue(pending.unit);
     const tookMs = this.#options.nowMs() - pending.sentMs;
@@ -374,13 +377,13 @@ export class Router {
 
   #refused(pending: PendingRequest, message: ReplyMessage): void {
     const now = this.#options.nowMs();
-    // If the first refusal names another leader, that one is asked at once.
+    // If the first refusal names another leader, retry there without backoff.
     const follow = message.leader !== 0 && message.leader !== pending.sentTo && pending.tries <= 1;
     const backoffMs = Math.min(
       REFUSED_MS_MAX,
       REFUSED_MS_MIN * 2 ** Math.min(8, pending.tries - 1),
     );
-    // No server has the request now, so it may get a new ref and travel with others.
+    // No server has the request now, so it may get a new ref and be batched with others.
     this.#sent.delete(pending.ref!);
     pending.ref = null;
     pending.state = 'waiting';
@@ -389,7 +392,7 @@ export class Router {
     this.#queue(pending.unit).waiting.push(pending);
   }
 
-  /** Unanswered requests are sent again if their time is up, or if their unit has a new leader. */
+  /** Resends the unanswered requests that have timed out, or whose unit has a new leader. */
   #scan(): void {
     const now = this.#options.nowMs();
     if (now < this.#scanDueMs) return;
@@ -413,8 +416,8 @@ export class Router {
   }
 
   /**
-   * A leader that another server or the list has named, and that has said nothing since it was
-   * asked, may no longer lead. Units that have another server to ask then are added to `changed`.
+   * Drops guessed leaders (from a hint or the list of servers) that have not replied in time. Units
+   * that then have another server to try are added to `changed`.
    */
   #forgetSilentLeaders(now: number, changed: Set<number>): void {
     if (!this.#queues.some(({ leader }) => leader.isHearsay)) return;
@@ -428,7 +431,10 @@ export class Router {
     }
   }
 
-  /** A hint may name a leader that has just died. One behind a cut line answers in time. */
+  /**
+   * Whether a request has waited too long for an unreachable server. A hint may name a leader that
+   * has just died, whereas one behind a broken link would have replied through a relay by now.
+   */
   #isAway({ unit, sentTo, sentMs }: PendingRequest, now: number): boolean {
     if (now - sentMs < OUT_OF_TOUCH_ANSWER_MS || this.#options.isInTouch(sentTo)) return false;
     return this.#options.listed(unit).length > 0;
@@ -465,7 +471,7 @@ export class Router {
     }
     queue.waiting = later;
     for (const pending of proposals) pending.ref ??= this.#takeRef();
-    // A message is no larger than an entry, so that a backlog does not become one message of many
+    // Limit a message to the size of an entry, so that a backlog doesn't become one message of many
     // megabytes.
     let from = 0;
     let bytes = 0;
@@ -488,7 +494,7 @@ export class Router {
     return ref;
   }
 
-  /** Servers that hold cancelled requests are told, so that they need not begin them. */
+  /** Notifies the servers that hold cancelled requests, so that they need not start them. */
   #sendCancellations(): void {
     if (this.#cancelled.length === 0) return;
     const refsOf = new Map<string, { unit: number; to: ServerId; refs: number[] }>();
@@ -506,8 +512,8 @@ export class Router {
   }
 
   /**
-   * One request goes to a peer that hears more than this server; the peer's refusal then names the
-   * leader.
+   * Sends one waiting request to any reachable peer, whose refusal may name a leader that this
+   * server can't hear.
    */
   #askWhoLeads(queue: UnitQueue, now: number): void {
     if (!queue.leader.mayAskPeer(now)) return;
@@ -518,14 +524,15 @@ export class Router {
     this.#sendNow(queue.unit, asked, [first], now);
   }
 
-  /** The refs of several proposals must be consecutive. */
+  /** Sends requests in one message. If there are several, their refs must be consecutive. */
   #sendNow(unit: number, to: ServerId, requests: readonly PendingRequest[], now: number): void {
     invariant(to !== 0, 'a request is sent to no server');
     let nextRef: number | null = null;
     for (const pending of requests) {
       invariant(pending.state !== 'sent', 'a request was queued twice');
       pending.ref ??= this.#takeRef();
-      // The leader counts refs on from the first, so after a gap results would go to other callers.
+      // The leader derives each ref from the first, so after a gap results would go to the wrong
+      // callers.
       invariant(nextRef === null || pending.ref === nextRef, 'the refs of a message have a gap');
       nextRef = (pending.ref + 1) >>> 0;
       pending.state = 'sent';

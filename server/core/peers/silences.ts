@@ -4,7 +4,7 @@ import type { Clock } from '../clock.ts';
 import { HEARD_MS } from '../limits.ts';
 
 /**
- * Knows how long each peer has been silent, whatever it last said, and how much silence is usual
+ * Tracks how long each peer has been silent, counting any message, and how much silence is usual
  * for it.
  */
 export class Silences {
@@ -13,8 +13,8 @@ export class Silences {
   readonly #heardMs = new Map<ServerId, number>();
   readonly #rhythm = new PauseHistory<ServerId>();
   /**
-   * When each peer that was never heard was first asked about. It was added then, or this server
-   * started.
+   * For each peer that was never heard: when it was first queried. Its silence counts from then,
+   * which is about when it was added or this server started.
    */
   readonly #askedAboutMs = new Map<ServerId, number>();
 
@@ -42,7 +42,10 @@ export class Silences {
     return isKnown && this.silentMs(server) <= HEARD_MS;
   }
 
-  /** This peer may be silent for so much longer than others before that means anything. */
+  /**
+   * Returns the adaptive timeout to add for this peer, because of its recent pauses. 0 for a peer
+   * that doesn't pause.
+   */
   patienceMs(peer: ServerId): number {
     return this.#rhythm.patienceMs(peer, this.#clock.monotonicMs());
   }

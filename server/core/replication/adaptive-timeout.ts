@@ -2,8 +2,8 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { Group } from './group.ts';
 
 /**
- * How long a replica waits for silent peers: a leader long enough to hear a majority, a follower as
- * long as its leader needs.
+ * Extends each group's Raft timeouts for peers that are known to pause. A follower adds its
+ * leader's extra ticks; a leader adds as many as it needs to hear a majority.
  */
 export function setAdaptiveTimeout(
   self: ServerId,

@@ -1,19 +1,22 @@
 import type { Membership } from '../../../consensus/types.ts';
 import type { Topology } from '../topology.ts';
 
-/** The part of a membership that says whether commits need two cities. */
+/** The part of a Raft membership that says whether a commit needs replicas in two cities. */
 export type CommitRule = Pick<Membership, 'inTwoCities' | 'isWaived' | 'waiver'>;
 
-/** True if the group is to go on in one city under `wanted`, and has not used that waiver yet. */
+/**
+ * Whether `wanted` has a waiver (the arbiter's permission to commit in one city) that the group has
+ * not used yet.
+ */
 export function isWaiverDue({ waiver = 0 }: CommitRule, wanted: CommitRule): boolean {
   return wanted.isWaived === true && (wanted.waiver ?? 0) > waiver;
 }
 
 /**
- * The next change of a group's rule that is no waiver, or null. Without an arbiter the layout decides
- * it. With one, `wanted` does: for a unit that is the membership of the registry's group.
- *
- * Commits would stand still if they needed a second city before that is level, which `isLevel` tells.
+ * Returns the next change to a group's commit rule (one city or two), or null. Using a waiver is
+ * handled elsewhere. Without an arbiter the layout decides. With one, `wanted` does, which for a
+ * ledger unit is the membership of the registry's group. Two cities are required only once
+ * `isCaughtUp` says that both have caught up, or commits would stall.
  */
 export function nextRule(
   { layout }: Topology,
@@ -22,9 +25,10 @@ export function nextRule(
   isLevel: () => boolean,
 ): { readonly inTwoCities: boolean; readonly waiver: number } | null {
   const { waiver = 0 } = wanted;
-  // A leader that lags behind the registry must not undo what a better informed one has done.
+  // A leader with a stale registry must not undo what a better informed one has done.
   if (waiver < (present.waiver ?? 0)) return null;
-  // The far server never waives. It leaves the number to a leader that can, unless the arbiter goes.
+  // The remote server never waives. It leaves the waiver to a leader that can, unless the arbiter
+  // is being removed.
   if (isWaiverDue(present, wanted) && layout?.arbiter?.next === undefined) return null;
   const has = present.inTwoCities === true;
   const mayTakeUp = layout?.arbiter === undefined || wanted.inTwoCities === true;

@@ -3,32 +3,36 @@ import { COMPACT_MS } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { Group } from './group.ts';
 
+/** How much of one unit's log is retained by compaction. */
 export interface KeptSizes {
-  /** The log keeps this much of the unit's entries for peers that come back. */
+  /** Bytes of the unit's entries that the log normally keeps, for peers that come back. */
   readonly keepBytes: number;
   /**
-   * The unit's log may grow to this size while a peer in touch, or a copy of the books, needs its
+   * Size to which the unit's log may grow while a reachable peer or a snapshot's receiver needs its
    * entries.
    */
   readonly neededBytesMax: number;
-  /** It keeps at most this much while the log is purged, which rewrites all that is kept. */
+  /**
+   * Bytes that the unit keeps while the log is purged of erased data, which rewrites all kept
+   * entries.
+   */
   readonly purgeKeepBytes: number;
 }
 
 export interface CompactionOptions {
   readonly unit: number;
   readonly books: Books;
-  /** The unit's share of the log may change. */
+  /** Returns the unit's current share of the log, which may change. */
   readonly sizes: () => KeptSizes;
-  /** A copy of the books needs the entries after this index; null if none is being made. */
+  /** Returns the index after which a snapshot's receiver needs the entries, or null. */
   pinnedAt(): number | null;
   fatal(error: Error): void;
 }
 
 /**
- * Drops old entries from a unit's log: only entries that the books hold durably (C127,
- * openraft#437), none that a peer in touch still lacks, and none that a copy of the books under way
- * needs (braft, typesense#2859). The last two are bounded: a peer that lags further gets the books.
+ * Raft log compaction for one unit. It drops only entries that the books hold durably
+ * (openraft#437), and keeps those that a reachable peer or a snapshot's receiver still needs
+ * (braft, typesense#2859). That retention is bounded: a peer that lags further gets a snapshot.
  */
 export class Compaction {
   readonly #options: CompactionOptions;
@@ -37,7 +41,10 @@ export class Compaction {
   #dueMs = 0;
   #syncing = false;
   #through = 0;
-  /** When the log ended at `last`, the entries up to these lay beyond each of the two sizes. */
+  /**
+   * Cached measurement, taken when the log ended at `last`: the last indexes outside `keepBytes`
+   * (`kept`) and outside `neededBytesMax` (`neededAtMost`).
+   */
   #beyond = { last: 0, kept: 0, neededAtMost: 0 };
 
   constructor(options: CompactionOptions, log: Log, group: Group) {
@@ -51,19 +58,23 @@ export class Compaction {
   }
 
   /**
-   * Drops the entries up to `index` however short the log is. That waits for the books, for copies
-   * of them, and for peers in touch; a peer that is away will get the books.
+   * Requests compaction up to `index`, however short the log is. It still waits for the books,
+   * snapshot transfers and reachable peers. An unreachable peer will get a snapshot.
    */
   dropThrough(index: number): void {
     this.#through = index;
   }
 
-  /** Call this every step. */
+  /**
+   * Syncs the books and compacts the log, if that is due and worthwhile. Call it in every
+   * maintenance step.
+   */
   tick(nowMs: number): void {
     if (nowMs < this.#dueMs || this.#syncing) return;
     this.#dueMs = nowMs + COMPACT_MS;
     this.#measure();
-    // Books, peers and copies move on while the log stands still, so they are looked at each time.
+    // Books, peers and snapshots advance even if the log doesn't grow, so they are checked each
+    // time.
     if (!this.#isWorthIt(this.#wanted(this.#options.books.index()))) return;
     this.#syncing = true;
     this.#options.books.sync((error, durableIndex) => {
@@ -73,7 +84,10 @@ export class Compaction {
     });
   }
 
-  /** This reads the sizes of all entries, so it waits until the log has grown by a sixteenth. */
+  /**
+   * Updates `#beyond`. That reads all entries' sizes, so it waits until the log has grown by a
+   * sixteenth.
+   */
   #measure(): void {
     const { unit, sizes } = this.#options;
     const stored = this.#log.unit(unit);
@@ -93,7 +107,10 @@ export class Compaction {
     this.#log.compact(unit, { index, term: this.#log.unit(unit).term(index), membership });
   }
 
-  /** Each compaction costs a record, so it must drop at least an eighth of the entries. */
+  /**
+   * Whether to compact up to `index`. A compaction costs a log record, so it must drop at least an
+   * eighth of the entries, or fulfil `dropThrough`.
+   */
   #isWorthIt(index: number): boolean {
     const stored = this.#log.unit(this.#options.unit);
     const first = stored.firstIndex();
@@ -101,7 +118,7 @@ export class Compaction {
     return index >= first && (index - first + 1) * 8 > stored.lastIndex() - first;
   }
 
-  /** The last index that may be dropped. */
+  /** Returns the last index that may be dropped, if the books are durable up to `durableIndex`. */
   #wanted(durableIndex: number): number {
     const { unit, sizes } = this.#options;
     const stored = this.#log.unit(unit);
@@ -114,8 +131,8 @@ export class Compaction {
   }
 
   /**
-   * All peers in touch hold the entries up to here. Nobody asks a follower for entries, so on one
-   * there is no bound.
+   * Returns the index that all reachable peers have replicated. On a follower it is infinite,
+   * because nobody fetches entries from it.
    */
   #matchedByAll(): number {
     const { raft } = this.#group;

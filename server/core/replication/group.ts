@@ -1,24 +1,6 @@
 /**
- * consensus/ is a step machine that leaves all effects to its caller. This folder is that caller,
- * for ledger units and for the registry alike. A `Group` writes its Raft's entries and hard state
- * to the server's shared log, sends its messages, and feeds committed entries to a `StateMachine`.
- *
- * It keeps the order that consensus/types.ts demands without blocking. What must wait for the disk
- * is handed to the server as an `AfterFlush`, and the server gives these back in order once the log
- * is flushed. So many groups share one sync. Entries are applied in order and without a gap, as far
- * as the machine is ready. A leader is `serving` only once it has committed an entry of its own
- * term and applied all that is committed, for until then its state may be stale.
- *
- * There are no snapshot files: the books are the snapshot. compaction.ts drops only entries that
- * the books hold durably, and within a limit keeps those that a peer in touch still lacks. A
- * replica that lags further copies the books (catch-up/).
- *
- * Members change by reconciliation. The registry says what shall be, and each group's leader takes
- * the next step towards it (membership-reconciler.ts): a new server joins as a learner and gets a
- * vote once it has caught up. No plan is stored, so none is lost with a leader. A change names the
- * registry's entry that it follows, which keeps a leader with an older registry from undoing it.
- * placed-members.ts gives the steps for a unit with a placement. next-members.ts gives those for a
- * group on all servers, whose voters are chosen so that any one zone may be lost, if that can be.
+ * Connects the pure Raft of consensus/ to the log, the network and a state machine. README.md in
+ * this folder explains the design.
  */
 import { decodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import { type Output, Raft, type Refusal } from '../../../consensus/raft.ts';
@@ -33,20 +15,29 @@ import {
 } from '../../../consensus/types.ts';
 import type { Log, UnitLog } from '../log/log.ts';
 
-/** A group replicates the log entries that this machine applies. */
+/** The replicated state machine to which a Raft group applies its committed entries. */
 export interface StateMachine {
-  /** The machine has applied the log up to this index. */
+  /** Index of the last applied entry. */
   readonly index: number;
-  /** The membership at `index`, if the books know it. It is read only at start. */
+  /**
+   * The Raft membership at `index`, or null if it is not stored with the state. It is read only at
+   * startup.
+   */
   readonly membership: Membership | null;
-  /** False while the machine must not take more entries, because its books lag too far. */
+  /**
+   * Whether the machine can take more entries. It is false as backpressure, while its books lag too
+   * far.
+   */
   readonly ready: boolean;
-  /** True while the machine waits for sound books. An entry that halts it is not applied. */
+  /**
+   * Whether the machine has stopped because its books are corrupt, and waits for a repair. The
+   * entry that halts it is not applied.
+   */
   readonly isHalted?: boolean;
   apply(entry: Entry): void;
   /**
-   * Replaces the state by the one at `mark`, which was prepared before the snapshot was stepped.
-   * `done` is called later, once the new state is durable and this machine has adopted it.
+   * Replaces the state with the snapshot at `mark`, which was prepared beforehand. `done` is called
+   * asynchronously, once the snapshot is durable and in use.
    */
   install(mark: SnapshotMark, done: () => void): void;
 }
@@ -55,37 +46,47 @@ export interface GroupOptions {
   readonly unit: number;
   readonly self: ServerId;
   /**
-   * The voters while the log has no membership. The list is empty on a server that was added later.
+   * The initial voters, used until the log has a membership. Empty on a server that was added
+   * later.
    */
   readonly founders: readonly ServerId[];
-  /** Any number will do, as long as each zone has its own. */
+  /** Returns a number that identifies the server's zone. */
   readonly zoneOf: (server: ServerId) => number;
   readonly cityOf: (server: ServerId) => number;
   readonly candidacyTicksMin: number;
   readonly candidacyTicksMax: number;
   readonly heartbeatTicks: number;
   readonly voteRefusalTicks: number;
-  /** The server has counted so many ticks. */
+  /**
+   * The server's tick count when the group is created, so that its heartbeats fall on the same
+   * ticks as the other groups'.
+   */
   readonly ticks: number;
   readonly delaysCommits: boolean;
   readonly random: () => number;
 }
 
-/** What was written needs no flush, one by the next heartbeat, or one at once. */
+/** How soon a group's writes must be flushed: not at all, by the next heartbeat, or at once. */
 export const FlushNeed = { none: 0, later: 1, now: 2 } as const;
 
-/** An append of more bytes is flushed at once, because the leader's window waits for its ack. */
+/**
+ * Largest append whose flush may be put off until the next heartbeat. A larger one is flushed at
+ * once, because the leader's send window waits for its ack.
+ */
 const LATER_BYTES_MAX = 32 << 10;
 
 export interface GroupEvents {
   send(message: Message): void;
-  /** This server began to lead and has applied all earlier entries, so it may serve. */
+  /**
+   * Called when this server has become leader and applied all earlier entries, so that it may serve
+   * requests.
+   */
   onLeading(): void;
-  /** A state was installed, so `collect` has more to do. */
+  /** Called when a snapshot has been installed, so that `collect` has more to do. */
   onInstalled(): void;
-  /** This server led the unit, and no longer does. */
+  /** Called when this server stops serving as the unit's leader. */
   onDeposed(): void;
-  /** The read of this context may be served now. */
+  /** Called when the ReadIndex read with this context may be served. */
   onRead(context: number): void;
   onReadDropped(context: number): void;
 }
@@ -95,21 +96,24 @@ interface Passing {
   readonly done: () => void;
 }
 
-/** A group must take these steps after the next flush of the log, and not before. */
+/**
+ * A group's deferred actions, such as sending votes and acks, which may run only after the next
+ * flush of the log.
+ */
 export interface AfterFlush {
   readonly group: Group;
   readonly durable: { readonly term: number; readonly index: number } | null;
   readonly messages: readonly Message[];
   /**
-   * If this is not null, the flush announces a state in the log, which may come into force after
-   * it.
+   * The Raft output with a snapshot that the flush announces in the log, and that may be installed
+   * afterwards. Usually null.
    */
   readonly install: Output | null;
 }
 
 /**
- * One unit's replica on this server: the consensus core, bound to the shared log and to the unit's
- * state machine. The server drives it, and runs what must wait for the disk.
+ * One Raft replica on this server: binds the unit's Raft to the shared log and to its state
+ * machine. The server drives it, and runs its deferred actions after each flush.
  */
 export class Group {
   readonly unit: number;
@@ -120,23 +124,26 @@ export class Group {
   readonly #machine: StateMachine;
   readonly #events: GroupEvents;
   readonly #configured: Membership;
-  /** The membership at the machine's index; the books keep it with their content. */
+  /** The Raft membership at the applied index, which the books store with their content. */
   #membership: Membership;
-  /** Committed entries for which the machine was not ready. */
+  /** Committed entries that are not yet applied. */
   #committed: Entry[] = [];
   #reads: { context: number; index: number }[] = [];
   #lastContext = 0;
-  /** Who waits for `askCommit`, by the context of its read. */
+  /** The callbacks of `askCommit`, by ReadIndex context. */
   readonly #commitAskers = new Map<number, (index: number | null) => void>();
   #serving = false;
   /**
-   * 'yes' while a state is being announced in the log or installed. An Output here brought a state
-   * that is in force by now, but not yet in the log.
+   * 'yes' while a snapshot is being announced in the log or installed. An Output here has a
+   * snapshot that is installed, but to which the log is not yet reset.
    */
   #installing: 'no' | 'yes' | Output = 'no';
-  /** While earlier outputs wait for a flush, later messages must wait too. */
+  /**
+   * Number of deferred actions that wait for a flush. While there are any, later messages wait too,
+   * to keep their order.
+   */
   #unflushed = 0;
-  /** The machine waits for a state at this index, so the entries up to there are not applied. */
+  /** A pending `replaceState`: the entries up to its index are skipped instead of applied. */
   #passing: Passing | null = null;
 
   constructor(options: GroupOptions, log: Log, machine: StateMachine, events: GroupEvents) {
@@ -166,7 +173,7 @@ export class Group {
         maxInflightBytes: 16 << 20,
         maxCatchUpBytes: 1 << 20,
         maxUncommittedBytes: 64 << 20,
-        // An output is applied without a break, and packed entries unpack to six times their bytes.
+        // An output is applied without yielding, and packed entries unpack to 6 times their size.
         maxCommittedBytesPerOutput: 2 << 20,
         delaysCommits: options.delaysCommits,
         ticks: options.ticks,
@@ -180,31 +187,34 @@ export class Group {
   }
 
   /**
-   * True once this server leads, has committed an entry in its own term, and has applied all
-   * entries before it. Only then are proposals and reads served.
+   * Whether this server may serve proposals and reads: it leads, has committed an entry in its own
+   * term, and has applied all earlier entries.
    */
   get serving(): boolean {
     return this.#serving;
   }
 
-  /** A halted replica keeps its log and votes, but applies and answers nothing. */
+  /**
+   * Whether the replica is halted by corrupt books. It then keeps its log and votes, but applies
+   * and answers nothing.
+   */
   get isHalted(): boolean {
     return this.#machine.isHalted === true;
   }
 
-  /** The membership at the index that the machine has applied. */
+  /** The Raft membership at the applied index. */
   get membership(): Membership {
     return this.#membership;
   }
 
-  /** The membership at `index`, which the log must hold or start after. */
+  /** Returns the Raft membership at `index`, which must be in the log or just before its start. */
   membershipAt(index: number): Membership {
     return this.#log.unit(this.unit).membershipAt(index) ?? this.#configured;
   }
 
   /**
-   * The leader is 0 if none is known. A learner never campaigns, so its own belief in a leader
-   * could outlive that leader for ever.
+   * The known leader, or 0. A learner reports a leader only while it hears from it, because it
+   * never campaigns, and so might believe in a dead leader for ever.
    */
   get leader(): ServerId {
     const { hearsLeader, leader, membership } = this.raft;
@@ -215,15 +225,18 @@ export class Group {
     return this.raft.propose(payload);
   }
 
-  /** Begins a read. The result is the context that `GroupEvents` will name; null without a leader. */
+  /**
+   * Starts a ReadIndex read. Returns the context that `onRead` or `onReadDropped` will report, or
+   * null if there is no leader.
+   */
   requestRead(): number | null {
     this.#lastContext += 1;
     return this.raft.requestRead(this.#lastContext) === undefined ? this.#lastContext : null;
   }
 
   /**
-   * Asks the leader for an index that covers all that is committed by now. Unlike a read this does
-   * not wait for the machine. The answer is null if no leader is reached.
+   * Asks the leader, by ReadIndex, for an index that covers everything committed so far. Unlike a
+   * read, it doesn't wait for that index to be applied. The result is null if no leader is reached.
    */
   askCommit(answered: (index: number | null) => void): void {
     const context = this.requestRead();
@@ -231,27 +244,33 @@ export class Group {
     else this.#commitAskers.set(context, answered);
   }
 
-  /** True from the moment that consensus takes another replica's state until that is durable. */
+  /** Whether Raft has accepted a snapshot that is not yet durably installed. */
   get isInstalling(): boolean {
     return this.#installing !== 'no' || this.raft.restoring;
   }
 
-  /** A process that started now would find the committed entries up to here on this server's disk. */
+  /**
+   * The index up to which committed entries are durable on this server's disk. 0 while a snapshot
+   * is being installed.
+   */
   get loggedCommit(): number {
     return this.isInstalling ? 0 : this.raft.durableCommit;
   }
 
-  /** True if nothing waits for the disk, for the machine or for `collect`. */
+  /** Whether nothing waits for a flush, a snapshot's installation or `collect`. */
   get isAtRest(): boolean {
     return this.#unflushed === 0 && this.#installing === 'no' && !this.raft.hasOutput();
   }
 
-  /** True if `collect` has something to do. */
+  /** Whether `collect` has something to do. */
   get hasOutput(): boolean {
     return this.#installing === 'no' ? this.raft.hasOutput() : this.#installing !== 'yes';
   }
 
-  /** Carries out what the consensus core has decided. The result is a FlushNeed. */
+  /**
+   * Processes Raft's output: appends to the log, sends messages, and queues committed entries.
+   * Actions that must wait for a flush are passed to `defer`. Returns a FlushNeed.
+   */
   collect(defer: (promised: AfterFlush) => void): number {
     let need: number = FlushNeed.none;
     // A leader may have stepped down without any output.
@@ -261,8 +280,8 @@ export class Group {
       if (output === null) return FlushNeed.now;
       if (output.entries.length > 0) this.#log.append(this.unit, output.entries);
       if (output.hardState !== null) this.#log.setHardState(this.unit, output.hardState);
-      // The end of a recovery is durable with the next flush. A start before that recovers once
-      // more.
+      // The end of a recovery is durable with the next flush. A restart before that just recovers
+      // again.
       if (output.recovered) this.#log.finishRecovery(this.unit);
       if (output.mustSync)
         need = Math.max(need, this.#isUnawaited(output) ? FlushNeed.later : FlushNeed.now);
@@ -275,15 +294,17 @@ export class Group {
         if (!this.#tellCommit(read.context, read.index)) this.#reads.push(read);
       }
       this.#roleChange();
-      // Nobody waits for a follower's machine, so it applies once its flush has begun (rounds.ts).
+      // Nobody waits for a follower to apply, so it does that only after its flush has started
+      // (rounds.ts).
       if (this.raft.role === 'leader' || this.#reads.length > 0) this.advance();
     }
     return need;
   }
 
   /**
-   * True if nobody waits for this replica's disk: it is in another city than the leader, which has
-   * committed all earlier entries of its term, the last ones without this replica.
+   * Whether the flush can be put off because no commit waits for this replica: it is in another
+   * city than the leader, which has committed all earlier entries of its term, the latest without
+   * this replica. The append must also be small.
    */
   #isUnawaited({ entries }: Output): boolean {
     const { commit, durableCommit, leader, term } = this.raft;
@@ -297,10 +318,10 @@ export class Group {
   }
 
   /**
-   * The next output to be written, or null if it brings a state to be installed. Such a state is
-   * first announced in the log, durably: after a crash, books ahead of their log could otherwise be
-   * those of a log that was put back from an older copy (start-log.ts). The log may only be reset
-   * once the new books are durable, so all later outputs wait.
+   * Returns Raft's next output to write, or null if it has a snapshot to install. The snapshot is
+   * first announced durably in the log. After a crash, books that are ahead of their log could
+   * otherwise not be told from a log restored from an older copy (start-log.ts). The log may be
+   * reset only once the new books are durable, so all later outputs wait.
    */
   #nextOutput(defer: (promised: AfterFlush) => void): Output | null {
     if (this.#installing !== 'no' && this.#installing !== 'yes') {
@@ -322,7 +343,10 @@ export class Group {
     return null;
   }
 
-  /** The result is false if the read is not one of `askCommit`. */
+  /**
+   * Completes the `askCommit` with this context. Returns false if the context belongs to an
+   * ordinary read.
+   */
   #tellCommit(context: number, index: number | null): boolean {
     this.#commitAskers.get(context)?.(index);
     return this.#commitAskers.delete(context);
@@ -336,15 +360,19 @@ export class Group {
   }
 
   /**
-   * Has the machine install the state at a committed index, which was prepared for it, in place of
-   * the entries up to there. The log must hold these durably, and it stays as it is.
+   * Makes the state machine install a prepared snapshot at a committed index, instead of applying
+   * the entries up to there. It repairs corrupt books. The log must hold those entries durably, and
+   * is not changed.
    */
   replaceState(index: number, done: () => void): void {
     this.#passing = { index, done };
     this.advance();
   }
 
-  /** Consensus must count the entries as applied before the new books let the log drop them. */
+  /**
+   * Skips the entries that a repair's snapshot covers, and then installs it. Raft must count them
+   * as applied before the new books allow the log to drop them.
+   */
   #passOver({ index, done }: Passing): void {
     const passed = this.#committed.filter((entry) => entry.index <= index);
     this.#committed.splice(0, passed.length);
@@ -358,8 +386,8 @@ export class Group {
   }
 
   /**
-   * Hands committed entries to the machine as far as it is ready, then serves the reads that this
-   * allows.
+   * Applies committed entries as long as the state machine is ready, then serves the reads that
+   * this allows.
    */
   advance(): void {
     if (this.#passing !== null) this.#passOver(this.#passing);
@@ -384,13 +412,16 @@ export class Group {
     if (this.#reads.length > 0) this.#serveReads();
   }
 
-  /** True if the step only tells this leader of its own entries, which no peer has acknowledged yet. */
+  /**
+   * Whether the deferred action is only this leader's ack to itself, of entries that no peer has
+   * acknowledged yet, so that it can't commit anything.
+   */
   awaitsPeer({ messages: [first, second] }: AfterFlush): boolean {
     const isOwnAck = first?.type === 'appendReply' && first.to === this.#self;
     return isOwnAck && second === undefined && this.raft.awaitsPeer(first.index);
   }
 
-  /** Call this once the flush that covers `promised` is durable. */
+  /** Runs a deferred action. Call it once the flush that covers it is durable. */
   flushed(promised: AfterFlush): void {
     this.#unflushed -= 1;
     this.#deliver(promised.durable, promised.messages);
@@ -404,8 +435,8 @@ export class Group {
     defer: (promised: AfterFlush) => void,
   ): void {
     if (!mustSync && durable === null && messages.length === 0) return;
-    // An output with `mustSync` alone waits as well: a new term must be durable before any later
-    // message is sent.
+    // An output with only `mustSync` is deferred too, because a new term must be durable before any
+    // later message is sent.
     if (!mustSync && this.#unflushed === 0) {
       this.#deliver(durable, messages);
       return;
@@ -446,8 +477,9 @@ export class Group {
 }
 
 /**
- * The stored hard state, raised to what the log and the books prove. A crash may keep entries and
- * lose the hard state written after them, and a commit alone is never synced.
+ * Returns the stored hard state, raised to what the log and the applied index prove. A crash may
+ * keep entries but lose the hard state written after them, and a new commit index alone is never
+ * synced.
  */
 function hardStateToStartFrom(log: UnitLog, applied: number): HardState {
   const { term, vote, commit } = log.hardState();

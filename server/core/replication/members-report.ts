@@ -6,8 +6,8 @@ import type { Router, SentRequest } from '../peers/router.ts';
 import type { Group } from './group.ts';
 
 /**
- * A leader says that these members were committed at this place of the log. That stays true if the
- * leader was deposed meanwhile, so no majority has to confirm it.
+ * A leader's report that `membership` was committed as of this log position. It stays true even if
+ * the leader has been deposed, so it needs no ReadIndex round.
  */
 export interface MembersReport extends LogPosition {
   readonly membership: Membership;
@@ -15,14 +15,19 @@ export interface MembersReport extends LogPosition {
 
 const NO_WORDS = new Uint32Array(0);
 
-/** The group must be serving. While its members change there is no report. */
+/**
+ * Returns the group's MembersReport as JSON words, or no words while its membership is changing.
+ * The group must be serving.
+ */
 export function reportMembers({ raft }: Group): Uint32Array {
   const { term, commit: index, membership } = raft;
   const isSettled = raft.isMembershipCommitted && !isJoint(membership);
   return encodeJson(isSettled ? ({ term, index, membership } satisfies MembersReport) : null);
 }
 
-/** Asks the leaders of units for their members, each unit once at a time. */
+/**
+ * Requests Raft memberships from the leaders of units, with at most one request in flight per unit.
+ */
 export class MembersQuestions {
   readonly #router: Router;
   readonly #open = new Map<number, SentRequest>();
@@ -31,7 +36,10 @@ export class MembersQuestions {
     this.#router = router;
   }
 
-  /** `done` is not called while the unit's members change. */
+  /**
+   * Requests the unit's membership, unless a request is in flight. `done` is not called if the
+   * membership is changing.
+   */
   ask(unit: number, done: (report: MembersReport) => void): void {
     if (this.#open.has(unit)) return;
     const sent = this.#router.request(unit, RequestKind.members, NO_WORDS, (_, words) => {

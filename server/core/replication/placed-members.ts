@@ -2,20 +2,22 @@ import { isMember } from '../../../consensus/membership.ts';
 import type { Membership, ServerId } from '../../../consensus/types.ts';
 import { isSameSet, without } from '../placement/lists.ts';
 
-/** The registry has given a unit these servers, and its leader sees them so. */
+/**
+ * The servers that the cluster registry assigns to a unit, and their state as its leader sees it.
+ */
 export interface PlacedView {
   readonly voters: readonly ServerId[];
-  /** The voters are among the holders. The other holders follow without a vote. */
+  /** All servers that should have a replica. Those that are not in `voters` are learners. */
   readonly holders: readonly ServerId[];
   readonly isCaughtUp: (server: ServerId) => boolean;
-  /** True if these voters could commit right now. */
+  /** Whether enough of these voters are reachable to commit right now. */
   readonly canAgree: (voters: readonly ServerId[]) => boolean;
 }
 
 /**
- * The next step towards a unit's placement, or null if there is none now. A new server learns first.
- * It then takes the old one's vote in one joint step, so that the two never count in one majority,
- * and the old one stays until the new one is level.
+ * Returns the next membership on the way to a unit's placement, or null if no change is needed or
+ * possible now. A new server joins as a learner. Once it has caught up, it replaces the old voter
+ * in one joint-consensus change, so that the two never count in one majority.
  */
 export function nextPlacedMembers(
   membership: Membership,

@@ -1,20 +1,23 @@
 import type { Group } from './group.ts';
 
 /**
- * Reads wait until a majority has confirmed that this server still leads their unit, because only
- * then does the leader hold the newest state. Many reads share one round of messages.
+ * Batches linearizable reads into Raft ReadIndex rounds. Reads wait until a majority confirms that
+ * this server still leads, and many reads share one round.
  */
 export class ReadRounds<Read> {
   readonly #drop: (read: Read) => void;
   #waiting: Read[] = [];
   readonly #asked = new Map<number, readonly Read[]>();
 
-  /** `drop` gets each read that this server can't serve because it no longer leads the unit. */
+  /**
+   * `drop` is called for each read that can't be served because this server no longer leads the
+   * unit.
+   */
   constructor(drop: (read: Read) => void) {
     this.#drop = drop;
   }
 
-  /** True if some reads have not joined a round yet. */
+  /** Whether some reads have not joined a round yet. */
   get hasWaiting(): boolean {
     return this.#waiting.length > 0;
   }
@@ -30,14 +33,14 @@ export class ReadRounds<Read> {
     this.askFor(group, reads);
   }
 
-  /** Begins a round for these reads alone. Those that wait go on waiting. */
+  /** Starts a ReadIndex round for these reads only. Queued reads keep waiting. */
   askFor(group: Group, reads: readonly Read[]): void {
     const context = group.requestRead();
     if (context !== null) this.#asked.set(context, reads);
     else reads.forEach(this.#drop);
   }
 
-  /** The result holds the reads that may be served now. */
+  /** Ends a confirmed round, and returns its reads, which may now be served. */
   confirmed(context: number): readonly Read[] {
     const reads = this.#asked.get(context) ?? [];
     this.#asked.delete(context);
@@ -49,14 +52,16 @@ export class ReadRounds<Read> {
   }
 
   /**
-   * Call this when this server no longer leads the unit. Consensus reports the rounds under way by
-   * itself.
+   * Drops the reads that have not joined a round. Call it when this server loses leadership; Raft
+   * reports the rounds in progress itself.
    */
   dropWaiting(): void {
     this.#waiting.splice(0).forEach(this.#drop);
   }
 
-  /** Call this when the replica ends, so that consensus reports nothing more. */
+  /**
+   * Drops all reads. Call it when the replica is closed, because Raft then reports nothing more.
+   */
   dropAll(): void {
     this.dropWaiting();
     for (const context of [...this.#asked.keys()]) this.dropped(context);

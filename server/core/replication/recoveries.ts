@@ -3,15 +3,18 @@ import type { LogLine } from '../log-line.ts';
 import type { Group } from './group.ts';
 
 /**
- * The replicas of this server that lack entries because of rot. The log mentions them while there
- * are any, and says when each is whole again.
+ * Tracks this server's replicas that lost entries to log corruption. It logs a periodic warning for
+ * each, and a message when it has recovered.
  */
 export class Recoveries {
   readonly #log: LogLine;
   #groups: readonly Group[];
   #dueMs = 0;
 
-  /** Losses are only found at start, so later groups never join the `damaged` ones. */
+  /**
+   * `corrupt` lists the affected groups. Corruption is found only at startup, so none is added
+   * later.
+   */
   constructor(damaged: readonly Group[], log: LogLine) {
     this.#groups = damaged;
     this.#log = log;
@@ -21,7 +24,7 @@ export class Recoveries {
     return this.#groups.filter(({ raft }) => raft.recovering);
   }
 
-  /** `held` are the groups that this server has now. */
+  /** Logs the progress of recovery. `held` lists the groups that this server currently has. */
   step(nowMs: number, held: readonly Group[]): void {
     if (this.#groups.length === 0) return;
     this.#groups = this.#groups.filter((group) => held.includes(group));

@@ -61,7 +61,7 @@ it.each([
   expect(zoneSafeVoters(servers(...sizes))).toEqual(voters);
 });
 
-it('are the first ones first', () => {
+it('prefer earlier candidates', () => {
   expect(zoneSafeVoters(servers(2, 2, 2).toReversed())).toEqual([6, 5, 4, 3, 2]);
 });
 
@@ -75,7 +75,7 @@ describe('voters under further rules', () => {
     expect(zoneSafeVoters(nine, { votersMax: 5, perZoneMax: 1 })).toEqual([1, 4, 7]);
   });
 
-  it('outlive any one of three cities, and stand in both of two', () => {
+  it('survive the loss of any one of three cities, and are in both of two', () => {
     const three = ['hz1', 'hz2', 'hz3', 'sh1', 'bj1'];
     expect(zoneSafeVoters(among(...three), byCity(three))).toEqual([1, 4, 5]);
     const two = ['hz1', 'hz2', 'hz3', 'sh1'];

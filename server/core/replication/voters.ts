@@ -5,21 +5,21 @@ export interface Candidate {
   readonly zone: string;
 }
 
-/** A group may ask more of its voters than that any one zone may be lost. */
+/** Constraints on a group's voters, beyond surviving the loss of any one zone. */
 export interface VoterRules {
   readonly votersMax?: number;
   readonly perZoneMax?: number;
-  /** If this is given, voters stand in two cities, and any one city may be lost if that can be. */
+  /**
+   * Returns a server's city. If given, voters must be in at least two cities, and should survive
+   * the loss of any one city.
+   */
   readonly cityOf?: (server: ServerId) => string | undefined;
 }
 
 /**
- * Chooses voters so that any one zone may be lost: the others must be a majority without it, so no
- * zone holds half of the votes. The voters then stand in at least two zones, as each commit needs.
- *
- * As many as possible are chosen, the first ones first. Their number is odd, for one more would
- * survive no further failure and make each commit wait for one more. The result is null if there is
- * no such choice, as with one or two zones.
+ * Chooses voters that keep a majority after the loss of any one zone, or returns null if that is
+ * impossible, as with 1 or 2 zones. It takes as many as possible, preferring earlier candidates.
+ * Their number is odd, because one more would tolerate no further failure and slow each commit.
  */
 export function zoneSafeVoters(
   candidates: readonly Candidate[],
@@ -27,7 +27,7 @@ export function zoneSafeVoters(
 ): readonly ServerId[] | null {
   const { votersMax = candidates.length, perZoneMax = votersMax, cityOf } = rules;
   const countMax = Math.min(votersMax, candidates.length);
-  // If no choice outlives each city, one city may have all voters but one.
+  // If no choice survives the loss of every city, one city may have all voters but one.
   for (const cityShare of cityOf === undefined ? [1] : [1, 2]) {
     for (let most = Math.floor((countMax - 1) / 2); most > 0; most -= 1) {
       const chosen: Candidate[] = [];
@@ -43,7 +43,7 @@ export function zoneSafeVoters(
   return null;
 }
 
-/** Takes up to `count` candidates, one from each zone in turn, the first ones first. */
+/** Takes up to `count` candidates, round robin across zones, preferring earlier ones. */
 export function inTurnsByZone<One extends Candidate>(
   candidates: readonly One[],
   count: number,

@@ -15,7 +15,7 @@ function listed(isInTouch: (peer: number) => boolean): readonly number[] {
   return new Directions(self, cluster, new Replicas(), isInTouch).listed(1);
 }
 
-describe('a server without a copy of a unit', () => {
+describe('a server without a replica of a unit', () => {
   it('asks the servers of its placement', () => {
     expect(listed(() => true)).toEqual(servers);
   });

@@ -12,7 +12,10 @@ import type { Replicas } from './replicas.ts';
 const NOBODY: readonly ServerId[] = [];
 const NO_WORDS = new Uint32Array(0);
 
-/** Tells requests where to go, whether this server has a copy of their unit or not. */
+/**
+ * Tells the router which servers to try for a unit's requests, whether or not this server has a
+ * replica of the unit.
+ */
 export class Directions {
   readonly #self: ServerId;
   readonly #cluster: Cluster;
@@ -32,8 +35,8 @@ export class Directions {
   }
 
   /**
-   * The leader that this server's own replica knows; 0 if it knows none. A copy that its unit has let
-   * go is told of no later leader, so it counts only while it hears one.
+   * Returns the leader that the local replica knows, or 0. A replica that has been removed from its
+   * group learns of no later leader, so it counts only while it hears from one.
    */
   leaderOf(unit: number): ServerId {
     const group = this.#replicas.group(unit);
@@ -42,8 +45,9 @@ export class Directions {
   }
 
   /**
-   * These servers are asked in turn if no leader is known. A voter waits for its election instead.
-   * Those that are out of touch are left out while another is there, for each would cost a time-out.
+   * Returns the servers to try in rotation while no leader is known. It is empty on a voter, which
+   * waits for the election instead. Unreachable servers are left out unless all are, because each
+   * would cost a timeout.
    */
   listed(unit: number): readonly ServerId[] {
     const { topology } = this.#cluster;
@@ -59,14 +63,18 @@ export class Directions {
     return inTouch.length > 0 ? inTouch : others;
   }
 
-  /** A refusal names this server. The asker's registry may lag, and list none that has the unit. */
+  /**
+   * Returns the server to name in a refusal, or 0: the leader or, if this server should have no
+   * replica, a reachable server that has one. The requester's registry may be stale, and list no
+   * server that has the unit.
+   */
   hint(unit: number): ServerId {
     const leader = this.leaderOf(unit);
     if (leader !== 0 || this.#isWanted(unit)) return leader;
     return this.listed(unit).find((id) => this.#isInTouch(id)) ?? 0;
   }
 
-  /** Answers a request for a unit of which this server has no copy. */
+  /** Replies `notLeader` to a request for a unit of which this server has no replica. */
   refuse(router: Router, from: ServerId, request: RequestMessage): void {
     const { unit, kind, body } = request;
     if (kind === RequestKind.cancel || requestProblem(unit, request) !== null) return;

@@ -5,29 +5,32 @@ import type { PeerMessage } from '../peers/messages.ts';
 import type { UnitEnvironment } from '../unit/environment.ts';
 
 /**
- * Everything that a server gets from outside. The simulator provides the same things, made of data.
+ * Everything that the host injects into a server: disk, books, clock, network and randomness. The
+ * simulator provides deterministic versions.
  */
 export interface Environment extends UnitEnvironment {
   readonly disk: Disk;
-  /** This is used only while the layout has an arbiter. Without it a server never reads one. */
+  /**
+   * Access to the arbiter (tie-breaker bucket), used only while the layout has one. Without it, the
+   * server never reads an arbiter.
+   */
   readonly arbiter?: ArbiterHost;
   hasBooks(unit: number): boolean;
   /**
-   * Deletes all that this server keeps of the unit beside its log, half-built books too, and calls
-   * `done` later, when that is durable. The books must be closed, or not opened by this process.
+   * Deletes all the unit's files on this server except the log, including partly built books.
+   * `done` is called asynchronously once that is durable. The books must not be open.
    */
   removeBooks(unit: number, done: (error: Error | null) => void): void;
-  /** Draws a u32 from a stream of the server's own. */
+  /** Returns a random u32 from this server's own stream. */
   readonly random: () => number;
-  /** Draws words that nobody can predict, for the nonces of notes. */
+  /** Returns cryptographically secure random words, for the nonces of transfer notes. */
   readonly randomWords: (count: number) => Uint32Array;
-  /** Each process of this server has another epoch. */
+  /** Identifies this process of the server, and differs after each restart. */
   readonly epoch: number;
   /**
-   * Queues a message to another server. The message may be lost, late or doubled, but never
-   * changed.
+   * Queues a message to another server. It may be lost, delayed or duplicated, but never altered.
    */
   send(to: ServerId, message: PeerMessage): void;
-  /** What was sent so far may leave now. Otherwise it leaves at the end of the turn. */
+  /** Transmits the queued messages now, instead of at the end of the event-loop iteration. */
   transmit?(): void;
 }

@@ -6,7 +6,10 @@ import type { Environment } from './environment.ts';
 
 export type ErasingUnit = Pick<LedgerUnit, 'unit' | 'books' | 'hasDirtyErasure' | 'compactThrough'>;
 
-/** See ERASURE_ROUND_MS. */
+/**
+ * Timing of the removal of erased transfer notes: the minimum interval between rounds, the delay
+ * before a round, and the polling interval.
+ */
 export interface ErasureTimes {
   readonly roundMs: number;
   readonly waitMs: number;
@@ -17,42 +20,44 @@ const TIMES = { roundMs: ERASURE_ROUND_MS, waitMs: ERASURE_WAIT_MS, stepMs: ERAS
 
 type Indexes = Pick<Books, 'erasedIndex' | 'archivedIndex'>;
 
-/** The texts that were erased or archived up to these indexes of a unit's log are being removed. */
+/**
+ * The removal in progress of one unit's notes that were erased or archived up to these log indexes.
+ */
 interface Task extends Indexes {
-  /** The greater of the two. */
+  /** The greater of `erasedIndex` and `archivedIndex`. */
   readonly index: number;
   books: 'waiting' | 'scrubbing' | 'scrubbed';
 }
 
 /**
- * Removes erased notes from this server's files. A fold has overwritten them in the books by then.
- * They remain in what the books keep of former states, in new books that are being copied, and in
- * the log entries that brought them. So the books are scrubbed, the unit's log is compacted past the
- * erasure, and the segments with those entries are purged. Archived notes go the same way, once the
- * books have deleted them.
+ * Physically removes erased and archived transfer notes from this server's files.
  *
- * A replica that was deleted here learns of no later erasure, so its entries are purged at once.
+ * A write-back has already overwritten or deleted them in the books, but they remain in the books'
+ * old pages, in partly received snapshots, and in the log entries that created them. So the books
+ * are scrubbed, the unit's log is compacted past the erasure, and the segments with those entries
+ * are purged. A deleted replica learns of no later erasure, so its entries are purged without
+ * waiting for one.
  *
- * A purge rewrites entries of all units, so erasures are gathered into rounds. Nothing of this is
- * stored: after a start, the books and the log tell what is left to do.
+ * A purge rewrites all units' entries, so erasures are batched into rounds. No progress is stored:
+ * after a restart, the books and the log show what is left to do.
  */
 export class Erasures {
   readonly #units: readonly ErasingUnit[];
   readonly #log: Log;
   readonly #env: Pick<Environment, 'log' | 'fatal'>;
   readonly #times: ErasureTimes;
-  /** Each replica's erasures are done up to these indexes. */
+  /** For each replica, the log indexes up to which removal is complete. */
   readonly #done = new WeakMap<ErasingUnit, Indexes>();
   readonly #tasks = new WeakMap<ErasingUnit, Task>();
   #stepDueMs = 0;
-  /** This is null while nothing waits for a round. */
+  /** Start time of the next round, or null if nothing waits for one. */
   #roundDueMs: number | null = null;
   #roundMs = Number.NEGATIVE_INFINITY;
   #purgeDueMs = 0;
-  /** The current round purges the entries of deleted replicas up to this segment. */
+  /** The last segment with entries of deleted replicas that the current round purges. */
   #emptiedIn = 0;
 
-  /** The list of units changes in place. */
+  /** `units` is a live list, which changes in place. */
   constructor(
     units: readonly ErasingUnit[],
     log: Log,
@@ -65,13 +70,19 @@ export class Erasures {
     this.#env = env;
   }
 
-  /** Counts the units of which a file here may still have an erased or deleted note, deleted replicas as one. */
+  /**
+   * Number of units that may still have an erased or archived note in a file on this server. All
+   * deleted replicas together count as 1.
+   */
   get pending(): number {
     const units = this.#units.filter((unit) => unit.hasDirtyErasure || this.#isBehind(unit));
     return units.length + Number(!this.#log.isPurged(this.#log.emptiedIn));
   }
 
-  /** Call this every step. */
+  /**
+   * Starts a round if one is due, and advances the scrubbing and purging. Call it in every
+   * maintenance step.
+   */
   step(nowMs: number): void {
     if (nowMs < this.#stepDueMs) return;
     this.#stepDueMs = nowMs + this.#times.stepMs;
@@ -89,7 +100,7 @@ export class Erasures {
         if (!unit.books.hasBuild) this.#finish(unit, task);
       }
     }
-    // A unit that waits for a peer must not hold up the others.
+    // A unit whose compaction waits for a peer must not hold up the others for long.
     if (!areAllCompacted && nowMs < this.#purgeDueMs) return;
     this.#log.purge(segment);
   }

@@ -3,7 +3,10 @@ import type { DiskDone } from '../disk.ts';
 import type { Log } from '../log/log.ts';
 import { Flushes } from './flushes.ts';
 
-/** The log tells by `isMarkOwed` whether it has left the closing mark to a later flush. */
+/**
+ * Starts a flush on a fake log, whose `isMarkOwed` reports whether the closing marker was left to a
+ * later flush.
+ */
 function started() {
   let done: DiskDone | null = null;
   const log = {
@@ -32,7 +35,7 @@ function started() {
   return { log, flush, tick };
 }
 
-it('has the closing mark written once no flush has begun for four ticks', () => {
+it('writes the closing marker once no flush has begun for 4 ticks', () => {
   const { log, flush, tick } = started();
   flush();
   tick(3);

@@ -1,29 +1,35 @@
 import type { Log, LogError } from '../log/log.ts';
 import { type AfterFlush, FlushNeed } from '../replication/group.ts';
 
-/** A flush that has seen so many ticks has lasted for a whole one at least. */
+/**
+ * Number of ticks after which a running flush counts as slow. It has then lasted at least one full
+ * tick.
+ */
 const SLOW_TICKS = 2;
-/** For so many ticks after a flush has begun, the mark of the next one may stand for its closing mark. */
+/**
+ * Ticks after the start of a flush for which its closing durability marker is put off, because the
+ * next flush's marker would make it redundant.
+ */
 const CLOSING_TICKS = 4;
 
 export interface FlushesOptions {
-  /** The disk has begun to make something durable, or has ended it. */
+  /** Called when a flush starts, so that the health check can time it. */
   started(): void;
   ended(): void;
-  /** The flush is durable, so these steps and callbacks may run. */
+  /** Called when a flush is durable, with the deferred actions and callbacks that may now run. */
   flushed(steps: readonly AfterFlush[], callbacks: readonly (() => void)[]): void;
-  /** A sync has failed, so nothing that rests on it may ever be said. */
+  /** Called when a flush has failed. Nothing that depends on it may ever be sent. */
   failed(error: LogError | Error): void;
 }
 
 /**
- * Makes the log durable, one flush at a time, and holds back what groups want to say until the
- * flush that makes it true.
+ * Group commit for the shared log: runs one flush at a time, and holds back the groups' votes and
+ * acknowledgements until the flush that covers them is durable.
  */
 export class Flushes {
   readonly #log: Log;
   readonly #options: FlushesOptions;
-  /** Steps that run after the next flush. */
+  /** Deferred actions that run after the next flush. */
   #steps: AfterFlush[] = [];
   #callbacks: (() => void)[] = [];
   #need: number = FlushNeed.none;
@@ -36,8 +42,8 @@ export class Flushes {
   }
 
   /**
-   * True while a flush is under way that will probably end soon. Nothing may wait for a slow one,
-   * since the other replicas can commit without this disk.
+   * Whether a flush is running that will probably end soon. Nothing should wait for a slow one,
+   * because the other replicas can commit without this disk.
    */
   get isWorthWaitingFor(): boolean {
     return this.#log.flushing && this.#ticksSinceStart < SLOW_TICKS;
@@ -49,17 +55,23 @@ export class Flushes {
       this.#log.withdrawFlush();
   }
 
-  /** True while a flush is started that makes nothing possible before a peer has acknowledged too. */
+  /**
+   * Whether the flush being started can't commit anything until a peer has acknowledged too. Valid
+   * only during the call that starts it.
+   */
   get isUnawaited(): boolean {
     return this.#isUnawaited;
   }
 
-  /** True while a flush takes so long that the disk must be watched in each tick. */
+  /**
+   * Whether the running flush has taken so long that the disk's health must be checked in every
+   * tick.
+   */
   get isSlow(): boolean {
     return this.#log.flushing && this.#ticksSinceStart >= CLOSING_TICKS;
   }
 
-  /** The ticks before this many have passed have no work. */
+  /** Number of ticks until `tick` has work, or infinity. The server may sleep until then. */
   get ticksToSleep(): number {
     const left = CLOSING_TICKS - this.#ticksSinceStart;
     const isFollowed = this.#need !== FlushNeed.none && !this.#log.flushing;
@@ -70,23 +82,23 @@ export class Flushes {
     this.#steps.push(step);
   }
 
-  /** Something was written that must become durable. */
+  /** Requests a flush with the given urgency (a FlushNeed). */
   request(need: number = FlushNeed.now): void {
     this.#need = Math.max(this.#need, need);
   }
 
-  /** A flush that was put off is wanted now. Call this with each heartbeat, if not before. */
+  /** Makes a postponed flush due now. Call it at least with every heartbeat. */
   hurry(): void {
     if (this.#need === FlushNeed.later) this.#need = FlushNeed.now;
   }
 
-  /** `done` is called once all that was written so far is durable. */
+  /** Requests a flush, and calls `done` once everything written so far is durable. */
   requestAndThen(done: () => void): void {
     this.#callbacks.push(done);
     this.request();
   }
 
-  /** Call this once a turn. */
+  /** Starts a flush if one is due and none is running. Call it once per event-loop iteration. */
   startIfRequested(): void {
     if (this.#need === FlushNeed.now && !this.#log.flushing) this.start();
   }
@@ -108,8 +120,8 @@ export class Flushes {
         this.#options.failed(error);
         return;
       }
-      // Steps that came meanwhile and need no sync of their own have waited for this flush only,
-      // and no other may come.
+      // Actions that were deferred meanwhile and need no sync of their own were waiting only for
+      // this flush, and no other may follow.
       if (this.#need === FlushNeed.none) steps.push(...this.#steps.splice(0));
       this.#options.flushed(steps, callbacks);
     });

@@ -2,7 +2,10 @@ import { LOG_KEEP_TIMES_MAX, LOG_NEEDED_BYTES_MIN, LOG_PURGE_KEEP_BYTES } from '
 import type { KeptSizes } from '../replication/compaction.ts';
 import type { UnitCounts } from '../topology.ts';
 
-/** This part is shared evenly in any case, since a unit with few accounts may be busy too. */
+/**
+ * Fraction of the log's retention that is always split evenly among units, because a unit with few
+ * accounts may be busy too.
+ */
 const EVEN_PART = 0.2;
 
 interface Replica {
@@ -11,8 +14,9 @@ interface Replica {
 }
 
 /**
- * Gives a unit's part of the bytes that a server's log keeps. Nothing says whether a spare unit is in
- * use, so where there are any, the server's replicas share by their numbers of accounts.
+ * Returns a unit's share of the bytes that a server's log retains. The split is even, unless the
+ * cluster has spare (nearly empty) units. It is then weighted by the number of accounts, which
+ * shows whether a spare unit is in use.
  */
 export function logShareOf(
   logKeepBytes: number,

@@ -1,25 +1,41 @@
 import type { Machine } from '../../../ledger/machine/machine.ts';
 
-/** An account takes this much memory, in its unit and in the audit log together. */
+/** Memory per account, in its unit and the audit log together. */
 const ACCOUNT_BYTES = 550;
-/** While a replica computes a base, it holds a second audit log with this much for each account. */
+/**
+ * Extra memory per account while a replica computes the summary for an archive horizon, for which
+ * it holds a second audit log.
+ */
 const SECOND_LOG_BYTES = 209;
-/** Heap and caches take this much under full load. A small server is reckoned with half of its memory. */
+/**
+ * Memory of heap and caches under full load. On a small server, half of its memory is assumed
+ * instead.
+ */
 const BASE_BYTES = 1.5 * 2 ** 30;
-/** The rest is for the reserve, the accounts that are never refused, and those that are under way. */
+/**
+ * Fraction of memory that counts towards the account limit. The rest is for the loan reserve,
+ * accounts that are never refused, and accounts in flight.
+ */
 const USABLE_SHARE = 0.9;
-/** A full server takes this share of accounts more for running loans, so that the day's work goes on. */
+/**
+ * Extra accounts, as a fraction of the limit, that a full server still accepts for running loans,
+ * so that end-of-day processing can continue.
+ */
 export const RESERVE_SHARE = 0.05;
 
-/** Gives the number of accounts that fit into so much memory, if no base is computed. */
+/**
+ * Returns the number of accounts that fit in `memoryBytes`, not counting the extra memory for
+ * archiving.
+ */
 export function accountsMaxOf(memoryBytes: number): number {
   const baseBytes = Math.min(BASE_BYTES, memoryBytes / 2);
   return Math.floor((memoryBytes * USABLE_SHARE - baseBytes) / ACCOUNT_BYTES);
 }
 
 /**
- * Counts the accounts of a server's replicas, with clearing accounts and parts of spread ones, and gives
- * the count from which new ones are refused. That leaves room for the base of the largest replica.
+ * Returns the number of accounts in a server's replicas (including clearing accounts and parts of
+ * sharded accounts), and the limit at which new ones are refused. The limit is `fitting`, less the
+ * memory needed to archive the largest replica.
  */
 export function accountsIn(
   units: readonly { readonly machine: Pick<Machine, 'accountCount'> }[],

@@ -9,51 +9,56 @@ export interface ServerOptions {
   readonly zone: string;
   /** 32 hex digits. Servers and files of another cluster are refused. */
   readonly clusterId: string;
-  /** The topology as configured. The registry's first leader writes it into the registry. */
+  /**
+   * The topology from the configuration. The cluster registry's first leader stores it in the
+   * registry.
+   */
   readonly topology: Topology;
-  /** True if this server has ever met another, which `topology` need not name. */
+  /**
+   * Whether this server has ever been connected to another, even one that `topology` doesn't list.
+   */
   readonly hasMetPeers?: boolean;
-  /** A cluster that this server founds has rights in force from its first moment. */
+  /** Whether a cluster that this server founds enforces access rights from the start. */
   readonly beginsWithRights?: boolean;
   /**
-   * The servers that this one began with, which never change. A server that was added later has
-   * none, and waits to be added.
+   * The cluster's founding servers, which never change. Empty on a server that was added later,
+   * which waits for a leader to add it.
    */
   readonly founders: readonly ServerId[];
   readonly tickMs: number;
   readonly heartbeatMs: number;
   readonly voteRefusalMs: number;
-  /** A server whose disk or event loop stands still for this long gives its groups away. */
+  /** Stall of the disk or event loop after which this server gives up leadership. */
   readonly stallMs: number;
   readonly candidacyCityMs: { readonly min: number; readonly max: number };
   readonly candidacyRemoteMs: { readonly min: number; readonly max: number };
   readonly segmentBytes: number;
   readonly logCacheBytes: number;
   /**
-   * Entries that the books hold durably are kept for peers that come back, up to this size for all
-   * units together.
+   * Total bytes of log entries, already durable in the books, that are retained for peers that come
+   * back.
    */
   readonly logKeepBytes: number;
-  /** DiskRoom keeps this much of the disk free. */
+  /** Free disk space below which this server gives up leadership and proposes nothing. */
   readonly diskReserveBytes: number;
-  /** The server has memory for so many accounts (memory.ts). The default is no limit. */
+  /** Number of accounts that fit in this server's memory (memory.ts). The default is no limit. */
   readonly accountsMax?: number;
   readonly residentTransfersMax: number;
-  /**
-   * A voter that is silent for this long gives its vote to another server (MembershipReconciler).
-   * The default is 60 s.
-   */
+  /** Silence after which a voter's vote goes to another server. The default is 60 s. */
   readonly shrinkAfterMs: number;
-  /** The defaults are in limits.ts; simulated runs use less. */
+  /** Overrides the arbiter's timeouts in limits.ts. The simulator uses shorter ones. */
   readonly arbiterTimes?: ArbiterTimes;
   readonly erasureTimes?: ErasureTimes;
-  /** The default is ID_FILTER_WINDOW_IDS; simulated runs use less. */
+  /** Overrides ID_FILTER_WINDOW_IDS. The simulator uses a smaller value. */
   readonly idFilterWindow?: number;
-  /** The default is SNAPSHOT_BYTES_PER_SECOND. */
+  /** Rate limit of snapshot transfers. The default is SNAPSHOT_BYTES_PER_SECOND. */
   readonly copyBytesPerSecond?: number;
-  /** The default is SNAPSHOT_PART_ROWS; simulated runs use less. */
+  /** Rows per part of a snapshot. The default is SNAPSHOT_PART_ROWS; the simulator uses fewer. */
   readonly copyPartRows?: number;
-  /** The defaults are DIRTY_BYTES_SLOW and HOLD_STALL_MS; simulated runs use less. */
+  /**
+   * The dirty bytes and stall time from which a remote-city server stops holding back its
+   * write-backs. The defaults are DIRTY_BYTES_SLOW and HOLD_STALL_MS; the simulator uses less.
+   */
   readonly holdLimits?: { readonly bytes: number; readonly stallMs: number };
   readonly release: Release;
 }

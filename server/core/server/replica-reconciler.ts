@@ -7,23 +7,26 @@ import { holdersOf, placementOf, type Topology } from '../topology.ts';
 import { openUnit, type SharedParts } from './parts.ts';
 
 /**
- * Gives this server a copy of each unit that the registry wants here, and deletes the others.
+ * Opens a replica of each unit that the cluster registry assigns to this server, and deletes the
+ * others.
  *
- * A copy goes only after its unit has committed members without this server. The log first notes
- * durably how far the copy went: should the unit ever come back, its replica votes only for logs
- * that reach that far, as one does that has lost entries (consensus/recover.ts).
+ * A replica is deleted only after its unit has committed a membership without this server. The log
+ * first records durably how far the replica went. If the unit ever comes back, the new replica
+ * votes only for logs that reach that far, like one that has lost entries (consensus/recover.ts).
  */
 export class ReplicaReconciler {
   readonly #shared: SharedParts;
   readonly #registry: RegistryUnit;
   readonly #questions: MembersQuestions;
-  /** The copies of these units are being deleted, and new ones must wait. */
+  /** Units whose replica is being deleted. A new replica of them must wait. */
   readonly #deleting = new Set<number>();
-  /** All copies that this topology wants are here. */
+  /** The last topology for which all wanted replicas were open. */
   #completeFor: Topology | null = null;
   #askDueMs = 0;
 
-  /** Opens the copies that are on the disk, and those that this server knows it should have. */
+  /**
+   * Opens the replicas that are on disk, and those that this server already knows it should have.
+   */
   constructor(shared: SharedParts, registry: RegistryUnit) {
     const { options, env, log } = shared;
     this.#shared = shared;
@@ -37,19 +40,22 @@ export class ReplicaReconciler {
       if (stored.copy === 'deleted') continue;
       if (stored.hasRecords || env.hasBooks(unit) || this.#isWanted(known, unit)) this.#open(unit);
     }
-    // A crash may have cut a deletion short.
+    // A crash may have interrupted a deletion.
     for (const unit of units) if (log.unit(unit).copy === 'deleted') this.#delete(unit);
   }
 
-  /** True while copies are still to be opened, one in each step. */
+  /** Whether replicas may remain to be opened, so that `step` must run in every tick. */
   get needsSteps(): boolean {
     return this.#registry.topology !== this.#completeFor;
   }
 
-  /** Call this every step. */
+  /**
+   * Opens one missing replica, and checks whether unwanted ones may be deleted. Call it in every
+   * maintenance step.
+   */
   step(nowMs: number): void {
     const { topology } = this.#registry;
-    // At a start the registry's log is applied anew, and passes through what held long ago.
+    // At startup the registry's log is replayed, and passes through outdated topologies.
     if (topology === null || this.#registry.isReplaying) return;
     if (topology !== this.#completeFor) this.#openNext(topology);
     if (nowMs < this.#askDueMs || topology.layout === undefined) return;
@@ -60,7 +66,10 @@ export class ReplicaReconciler {
     }
   }
 
-  /** Making books takes a few syncs, so each step makes those of one unit. */
+  /**
+   * Opens the next missing replica. Only one is opened per step, because creating books takes a few
+   * syncs.
+   */
   #openNext(topology: Topology): void {
     const { replicas, log, flushes } = this.#shared;
     const units = Array.from({ length: topology.units }, (_, i) => i + 1);
@@ -85,7 +94,10 @@ export class ReplicaReconciler {
     copies.opened(replica);
   }
 
-  /** The report may be old. It counts if this replica has heard of nothing that came after it. */
+  /**
+   * Deletes the unit's replica if the leader's reported membership excludes this server. The report
+   * may be stale, so it counts only if the local log has nothing newer.
+   */
   #reported(unit: number, { term, index, membership }: MembersReport): void {
     const { options, log, replicas, copies, env } = this.#shared;
     const replica = replicas.unit(unit);
@@ -99,7 +111,10 @@ export class ReplicaReconciler {
     this.#delete(unit);
   }
 
-  /** Each step waits until the one before it is durable. */
+  /**
+   * Records the deletion in the log, drops the unit's entries, then removes its books. Each step
+   * waits until the previous one is durable.
+   */
   #delete(unit: number): void {
     const { log, flushes, env } = this.#shared;
     this.#deleting.add(unit);
@@ -120,7 +135,10 @@ export class ReplicaReconciler {
     return topology !== null && holdersOf(topology, unit).includes(self);
   }
 
-  /** A removed server keeps what it has: its operator decides what becomes of the disk. */
+  /**
+   * Whether the unit's placement excludes this server. A removed server deletes nothing, because
+   * its operator decides what happens to the disk.
+   */
   #isUnwanted(unit: number): boolean {
     const { topology, isRemoved } = this.#registry;
     return (

@@ -3,13 +3,14 @@ import type { Group } from '../replication/group.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 
 /**
- * The replicas that a server has now. All lists ascend by unit, and change in place, so that other
- * parts may keep them.
+ * The replicas that a server currently has. All lists are sorted by unit and change in place, so
+ * other components may keep references to them.
  */
 export class Replicas {
   readonly units: readonly LedgerUnit[];
-  /** These two lists begin with the registry. */
+  /** All replicas, starting with the cluster registry's. */
   readonly all: readonly LedUnit[];
+  /** The Raft groups of all replicas, starting with the cluster registry's. */
   readonly groups: readonly Group[];
   readonly #units: LedgerUnit[] = [];
   readonly #all: LedUnit[] = [];
@@ -23,7 +24,7 @@ export class Replicas {
     this.groups = this.#groups;
   }
 
-  /** The result is undefined if this server has no copy of the unit. */
+  /** Returns this server's replica of a ledger unit, or undefined if it has none. */
   unit(unit: number): LedgerUnit | undefined {
     return this.#unitOf[unit];
   }
@@ -32,7 +33,7 @@ export class Replicas {
     return this.#groupOf[unit];
   }
 
-  /** Call this before any unit is added. */
+  /** Adds the cluster registry's replica. Call it before any unit is added. */
   addRegistry(registry: LedUnit): void {
     this.#all.push(registry);
     this.#groups.push(registry.group);

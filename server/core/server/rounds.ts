@@ -9,41 +9,46 @@ export interface RoundsOptions {
   readonly registry: RegistryUnit;
   readonly replicas: Replicas;
   readonly flushes: Flushes;
-  /** Sends what the rounds have said, and begins their flush. */
+  /** Sends the messages that the rounds have produced, and starts the log flush. */
   readonly release: () => void;
   readonly gateway: { runDue(): void };
   readonly router: { sendWaiting(): void; readonly hasNew: boolean };
 }
 
-/** A turn ends after this many rounds in any case, because other inputs wait too. */
+/** Maximum number of rounds in one event-loop iteration, so that other inputs are not starved. */
 const ROUNDS_MAX = 8;
 
 /**
- * Does the work of a turn in rounds: what is applied in one round lets more be proposed, and its
- * results lead to requests to other units, which belong to the next round. Only units that were
- * marked are visited, which happens when they get something to do, or in a tick.
+ * Runs the work of one event-loop iteration in rounds, because work begets work: applied entries
+ * allow more proposals, and their results cause requests to other units. Only units that were
+ * marked as having work are visited.
  */
 export class Rounds {
   readonly #work: WorkList;
   readonly #touched: WorkList;
 
-  /** The units are numbered from 0 to `units`. */
+  /** `units` is the highest unit number. Unit 0 is the cluster registry. */
   constructor(units: number) {
     this.#work = new WorkList(units);
     this.#touched = new WorkList(units);
   }
 
-  /** The unit must take part in the next round. */
+  /** Schedules the unit for the next round. */
   mark(unit: number): void {
     this.#work.mark(unit);
   }
 
-  /** True if units are marked, because the last turn has ended before their work did. */
+  /**
+   * Whether any unit is scheduled, for example because the last iteration ended before its work
+   * did.
+   */
   get hasWork(): boolean {
     return !this.#work.isEmpty;
   }
 
-  /** Gives the units that have taken part. */
+  /**
+   * Runs rounds until no work is left or ROUNDS_MAX is reached. Returns the units that took part.
+   */
   run(options: RoundsOptions): readonly number[] {
     const { replicas, router } = options;
     let rounds = 0;

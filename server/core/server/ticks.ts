@@ -1,21 +1,22 @@
-/** Timers count whole milliseconds, and may fire this much before their time. */
+/** How early a timer may fire, because timers have a resolution of 1 ms. */
 const EARLY_MS = 1;
 
 /**
- * The timers of consensus count ticks, and most ticks do nothing but count. A server therefore sleeps
- * until the next tick that has work. It makes up for those before when it wakes, for whatever reason.
- * A tick has work if a group's timer runs out in it, or if it has a step (server.ts).
+ * Schedules a server's ticks without waking for idle ones. Raft's timers count ticks, and most
+ * ticks only count. So the server sleeps until the next tick with work, and catches up on the
+ * skipped ones whenever it wakes. A tick has work if a group's timer expires in it, or if it runs
+ * the server's maintenance step.
  */
 export class Ticks {
   readonly #tickMs: number;
   readonly #heartbeatTicks: number;
   #count = 0;
   #nextMs: number;
-  /** The server must be woken for the tick of this number. */
+  /** Number of the tick for which the server must wake. */
   #due = 1;
-  /** No group has work before the tick of this number. */
+  /** Number of the first tick in which some group has work. */
   #groupsDue = 1;
-  /** Each tick up to the one of this number has a step. */
+  /** Number of the tick up to which every tick runs the maintenance step. */
   #stepsThrough = 1;
 
   constructor(tickMs: number, heartbeatTicks: number, nowMs: number) {
@@ -24,7 +25,7 @@ export class Ticks {
     this.#nextMs = nowMs + tickMs;
   }
 
-  /** Counts the ticks that have passed. */
+  /** Number of ticks that have passed. */
   get count(): number {
     return this.#count;
   }
@@ -46,7 +47,7 @@ export class Ticks {
     return nowMs + EARLY_MS >= this.dueMs;
   }
 
-  /** True if the time of the next tick has come, and it is one without work. */
+  /** Whether the next tick's time has come, and it is an idle tick. */
   hasSleptThrough(nowMs: number): boolean {
     return this.#count + 1 < this.#due && nowMs + EARLY_MS >= this.#nextMs;
   }
@@ -57,18 +58,24 @@ export class Ticks {
     this.#due = Math.max(this.#due, this.#count + 1);
   }
 
-  /** The ticks up to now are left out, and not counted. */
+  /** Skips the ticks up to `nowMs`, without counting them. */
   skipTo(nowMs: number): void {
     const skipped = Math.floor((nowMs - this.#nextMs) / this.#tickMs) + 1;
     if (skipped > 0) this.#nextMs += skipped * this.#tickMs;
   }
 
-  /** Each of the next so many ticks has a step. By default that is for a heartbeat's time. */
+  /**
+   * Runs the maintenance step in each of the next `ticks` ticks; by default, for one heartbeat
+   * interval.
+   */
   stepFor(ticks: number = this.#heartbeatTicks): void {
     this.#stepsThrough = Math.max(this.#stepsThrough, this.#count + ticks);
   }
 
-  /** Every group must say anew when it has work. */
+  /**
+   * Clears the groups' wake-up time. Each group must then report its next work through
+   * `groupHasWorkIn`.
+   */
   forgetGroups(): void {
     this.#groupsDue = Number.POSITIVE_INFINITY;
   }
@@ -77,7 +84,10 @@ export class Ticks {
     this.#groupsDue = Math.min(this.#groupsDue, this.#count + ticks);
   }
 
-  /** Sleeps until the next step or the next work of a group, but for no more than so many ticks. */
+  /**
+   * Sets the wake-up to the next maintenance step or group timer, but at most `ticksMax` ticks
+   * ahead.
+   */
   sleep(ticksMax: number): void {
     const count = this.#count;
     const toStep = this.hasNextStep ? 1 : this.#heartbeatTicks - (count % this.#heartbeatTicks);

@@ -1,11 +1,14 @@
 const NOTHING: readonly number[] = [];
 
-/** The units that have something to do. The others cost a turn nothing, however many they are. */
+/**
+ * The set of units that have work. Idle units cost an event-loop iteration nothing, however many
+ * there are.
+ */
 export class WorkList {
   readonly #isMarked: Uint8Array;
   #marked: number[] = [];
 
-  /** The units are numbered from 0 to `units`. */
+  /** `units` is the highest unit number. Unit 0 is the cluster registry. */
   constructor(units: number) {
     this.#isMarked = new Uint8Array(units + 1);
   }
@@ -21,8 +24,8 @@ export class WorkList {
   }
 
   /**
-   * Takes the marked units in ascending order, so that the order of marking decides nothing. Units
-   * that are marked from now on belong to the next call.
+   * Removes and returns the marked units, sorted so that the order of marking has no effect. Units
+   * marked from now on belong to the next call.
    */
   take(): readonly number[] {
     if (this.#marked.length === 0) return NOTHING;
@@ -33,8 +36,8 @@ export class WorkList {
       this.#isMarked[taken[i]!] = 0;
       if (i > 0 && taken[i - 1]! > taken[i]!) isAscending = false;
     }
-    // Mostly the units are in order already. A sort several times a turn would cost more than the
-    // turn's own work.
+    // The units are usually in order already. Sorting several times per iteration would cost more
+    // than the work itself.
     return isAscending ? taken : taken.sort((a, b) => a - b);
   }
 }
