@@ -31,7 +31,7 @@ class NumberRow implements NodeRow {
   }
 }
 
-test('its root is that over all leaves, however many come and whichever change', () => {
+test('its root equals the root over all leaves, whichever leaves are added or changed', () => {
   const changes = fc.record({
     added: fc.oneof(fc.nat(20), fc.nat(300), fc.nat(9_000)),
     changed: fc.array(fc.nat(), { maxLength: 20 }),

@@ -6,7 +6,7 @@ import { AuditLog } from './log.ts';
 import { MemoryHashes } from './memory-hashes.ts';
 
 test.each([0, 1, 2, 3, 4, 5, 6, 7])(
-  'a hasher that is wrong in lane %i alone is found out',
+  'a hasher that is wrong only in SIMD lane %i is detected',
   (lane) => {
     const hasher = new Hasher(8);
     checkHasher(hasher);
@@ -16,7 +16,7 @@ test.each([0, 1, 2, 3, 4, 5, 6, 7])(
   },
 );
 
-test('a log takes in no record with such a hasher', () => {
+test('a log accepts no record with a faulty hasher', () => {
   const hasher = new Hasher(8);
   const log = new AuditLog(
     { saltKey: new Uint8Array(32), hashes: new MemoryHashes(), hasher },

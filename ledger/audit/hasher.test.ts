@@ -35,7 +35,7 @@ test.each(LANES)('hashes in %i lanes are those of node:crypto', (lanes) => {
   );
 });
 
-test.each(LANES)('hashes in %i lanes may take the place of their messages', (lanes) => {
+test.each(LANES)('hashes in %i lanes may overwrite their messages', (lanes) => {
   const hasher = new Hasher(lanes);
   hasher.bytes.fill(7, HASHER_START, HASHER_START + 4_096);
   hasher.hash(1, 64, HASHER_START, HASHER_START, 40);

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { KEY_TYPE, publicKeyObject, signerKey } from './key.ts';
 import { keyChange } from './key-change.ts';
 
-it('a new key is brought by the signature of the former one, over what docs/reference/audit-format.md says', () => {
+it('the previous key signs the new one, over the text in docs/reference/audit-format.md', () => {
   const key = (byte: number) =>
     signerKey('evenkeel/c/unit-1', KEY_TYPE.ed25519, new Uint8Array(32).fill(byte));
   const [former, next] = [key(1), key(2)];

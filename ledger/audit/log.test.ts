@@ -111,7 +111,7 @@ test('leaves, states and seals are what the format says', () => {
   );
 });
 
-test('a log that begins again at a seal goes on as if it had never stopped', () => {
+test('a log that resumes at a seal continues as if it had never stopped', () => {
   fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 1, max: 600 }), (seed, steps) => {
       const random = new Random(seed);
@@ -145,7 +145,7 @@ test('a log that begins again at a seal goes on as if it had never stopped', () 
   );
 });
 
-test('a seal whose totals the records do not come to is refused', () => {
+test('a seal whose totals differ from its records is refused', () => {
   const books = new MadeBooks(new Random(5));
   for (let step = 0; step < 100; step += 1) books.step();
   books.seal();

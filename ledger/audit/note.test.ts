@@ -58,7 +58,7 @@ describe('notes', () => {
     expect(note).toBe(`${TEXT}\n${PETER_LINE}`);
   });
 
-  it('tells who has signed, and ignores who is not known', () => {
+  it('returns the known signers, and ignores unknown ones', () => {
     const note = parseNote(`${TEXT}\n${PETER_LINE}${ENOCH_LINE}${ENOCH_LINE}`);
     const names = (...keys: string[]) =>
       signersOf(note, keys.map(parseVerifierKey)).map(({ key }) => key.name);
@@ -129,7 +129,7 @@ describe('checkpoints', () => {
 describe('cosignatures', () => {
   const text = formatCheckpoint({ origin: log.name, size: 7, root: seed(9) });
 
-  it('tell when they were made, and cover every byte of the text', () => {
+  it('carry their time, and cover every byte of the text', () => {
     const note = { text, signatures: [cosign(text, witnesses[0]!, 1_679_315_147)] };
     const read = parseNote(formatNote(note));
     expect(signersOf(read, witnesses)).toEqual([{ key: witnesses[0], timeS: 1_679_315_147 }]);

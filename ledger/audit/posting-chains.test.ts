@@ -20,7 +20,7 @@ describe.each([4, 8] as const)('in %i lanes', (lanes) => {
     ['each on another account', (posting) => posting % ACCOUNTS],
     ['on a few accounts', () => random.below(7)],
     ['in runs on one account', (posting) => (posting % 2 ? posting >>> 7 : random.below(500))],
-  ])('postings %s give the heads of one hash after the other', (_, accountOf) => {
+  ])('postings %s yield the same chain heads as sequential hashing', (_, accountOf) => {
     const states = new AccountStates(1);
     const heads = Array.from({ length: ACCOUNTS }, (_, i): Uint8Array => {
       states.create(new Uint32Array(RECORD_WORDS).fill(i + 1), 0);

@@ -27,7 +27,7 @@ const records = joinRows([
 ]);
 const contents = contentsOf(records, () => [booked, booked, other]);
 
-it('gives each record its own content, or none', () => {
+it("returns each record's own content, or none", () => {
   expect(notesOf(records, contents)!.map((note) => isErased(note, 0) || note)).toEqual([
     true,
     booked,

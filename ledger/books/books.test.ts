@@ -63,7 +63,7 @@ function busyUnit(residentMax: number): UnitUnderTest {
   return unit;
 }
 
-/** Applies a batch and completes what crossed, but for the last few. */
+/** Applies a batch, and completes all its cross-unit transfers except the last few. */
 function work(unit: UnitUnderTest, count: number, seed: number): TransferFields[] {
   const events = batchOf(count, seed);
   unit.apply({ kind: 'transfers', events, balances: false });
@@ -105,7 +105,7 @@ const unitClearing = 2n ** 128n - 2n ** 64n + ((1n << 32n) | (2n << 16n) | 1n);
 
 const ID_FILTER = { bytesMax: 1_024, windowIds: 1_000 };
 
-describe('books fed with folds', () => {
+describe('books fed with write batches', () => {
   it('hold the same as memory over thousands of rows, however little memory keeps', () => {
     const unit = busyUnit(500);
     const sent: TransferFields[] = [];
@@ -171,14 +171,14 @@ describe('books fed with folds', () => {
     expect(expected).toHaveLength(3);
   });
 
-  it('are completed by the rows that memory has and they lack', () => {
+  it('are complemented by the dirty rows in memory', () => {
     const unit = busyUnit(10);
     work(unit, 1_000, 1);
     unit.batch('once');
     const held = new Set(unit.books.transfers().map(rowTime));
     expect(unit.forgetful.dirtyAccountTransfers(idWords(ids[0]!))).toEqual([]);
     work(unit, 1_000, 2);
-    // The fold is taken, but the books have not said that they have it.
+    // The write batch is taken, but not yet written back.
     unit.batch('later');
     const rows = unit.books.transfers().filter((row) => !held.has(rowTime(row)));
     for (const account of [ids[0]!, ids[1]!, unitClearing]) {
@@ -196,7 +196,7 @@ function splitRows(words: Uint32Array, rowWords: number): Uint32Array[] {
 }
 
 describe('memory', () => {
-  it('weighs what the books do not hold, until they say so', () => {
+  it('counts dirty bytes until they are written back', () => {
     const { forgetful } = busyUnit(10);
     const before = forgetful.dirtyBytes;
     expect(before).toBeGreaterThan(ACCOUNTS * 128);
@@ -210,7 +210,7 @@ describe('memory', () => {
     expect(forgetful.takeWriteBatch()).toMatchObject({ afterIndex: 2, throughIndex: 3 });
   });
 
-  it('goes into one fold only, also while an earlier one is on its way', () => {
+  it('goes into only one write batch, also while an earlier one is in flight', () => {
     const unit = busyUnit(10);
     const rowsOf = () => unit.forgetful.takeWriteBatch()!.transfers.length / TRANSFER_ROW_WORDS;
     const send = (id: bigint) => {
@@ -229,7 +229,7 @@ describe('memory', () => {
     expect(() => unit.forgetful.writtenBack(5)).toThrow(InvariantError);
   });
 
-  it('forgets nothing before the books hold it, and then the oldest first', () => {
+  it('evicts nothing before it is written back, and then the oldest first', () => {
     const unit = busyUnit(100);
     const events = batchOf(300, 1).map((event, i) => ({
       ...event,
@@ -250,7 +250,7 @@ describe('memory', () => {
     expect(events.filter((event) => resident(event) !== null)).toHaveLength(100);
   });
 
-  it('tells a burnt and an open id apart from none', () => {
+  it('distinguishes a failed id and an open id from an unknown one', () => {
     const unit = busyUnit(100);
     const events = [
       transferOf({ id: 1n, debit: accountIn(1, ACCOUNTS + 1), credit: ids[0]! }),
@@ -283,7 +283,7 @@ describe('a look-up', () => {
   };
   const event = { ...known, timestamp: 0n };
 
-  it('is asked for ids up to the greatest that left memory, in the order of events', () => {
+  it('is requested for ids up to the greatest evicted id, in event order', () => {
     const machine = fresh();
     const asked = machine.missing(
       payload({ ...event, id: 1_001n }, event, { ...event, id: 1_000n }),
@@ -315,7 +315,7 @@ describe('a look-up', () => {
     expect(() => again.apply(1, 1, words, [other], [])).toThrow('another id');
   });
 
-  it('made before memory forgot more is made again', () => {
+  it('made before a further eviction is repeated', () => {
     const unit = busyUnit(0);
     const events = [transferOf({ id: 9n, debit: ids[0]!, credit: ids[1]! })];
     unit.apply({ kind: 'transfers', events, balances: false });
@@ -383,7 +383,7 @@ describe('the log', () => {
     expect(new Set(digests).size).toBe(4);
   });
 
-  it('is no excuse for books of another unit', () => {
+  it('is not replayed on the books of another unit', () => {
     const options = { unit: 2, residentTransfersMax: 10, hashSeed: 1, idFilter: ID_FILTER };
     expect(() => Machine.load(options, emptyImage(1))).toThrow(InvariantError);
   });

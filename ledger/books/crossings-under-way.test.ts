@@ -21,7 +21,7 @@ function underWay(...units: Uint32Array[][]) {
   return [...crossingsUnderWay(seals, (words, at) => words[at]!)];
 }
 
-it('counts a member once, in the ledger that a unit of its accounts has for it', () => {
+it('counts a linked transfer once, in the ledger known to a unit of its accounts', () => {
   const first = { id: 1n, debit: 1n, credit: 2n, ledger: 978 };
   const post = { id: 2n, debit: 2n, credit: 3n, ledger: 0 };
   const local = { id: 3n, debit: 1n, credit: 1n, ledger: 978 };

@@ -24,7 +24,7 @@ it("adds a settlement to its account's code, and leaves the sealed sums as they 
   expect(ledgers[0]!.codes[1]).toEqual({ ...NONE, code: 10, accounts: 1 });
 });
 
-it('tells of settled sums that do not balance, are negative, or lack an account', () => {
+it('reports settled sums that do not balance, are negative, or name a missing account', () => {
   expect(settle({ debitsPosted: 4n }, 10).wrong).toEqual([
     'ledger 978, settled: debits 4, credits 5, pending 0 and 0',
   ]);

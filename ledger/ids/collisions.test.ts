@@ -37,10 +37,7 @@ const pairsBySeed = HASH_SEEDS.map(collisions);
 const pairs = pairsBySeed.flat();
 const { created, exists } = TransferStatus;
 
-/**
- * Asks for every event in a request of its own, so that all of them are folded and forgotten in
- * between.
- */
+/** Sends each event in its own request, so that all are written back and evicted in between. */
 function statuses(unit: ComparedUnit, events: readonly TransferFields[]): number[] {
   return events.map((event) => {
     const [result] = unit.apply({ kind: 'transfers', events: [event], balances: false });
@@ -50,11 +47,11 @@ function statuses(unit: ComparedUnit, events: readonly TransferFields[]): number
 }
 
 describe('ids whose hashes are the same', () => {
-  it('are there for every machine', () => {
+  it('exist for every machine', () => {
     for (const found of pairsBySeed) expect(found.length).toBeGreaterThan(0);
   });
 
-  it.each([0, 1_000])('are told apart, with %i transfers kept in memory', (residentMax) => {
+  it.each([0, 1_000])('are distinguished, with %i transfers kept in memory', (residentMax) => {
     const unit = new ComparedUnit(residentMax);
     const first = pairs.map(([id]) => accountOf({ id }));
     unit.apply({ kind: 'accounts', events: first, balances: false });

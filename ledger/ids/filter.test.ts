@@ -19,8 +19,8 @@ function maybes(filter: IdFilter, from: number, to: number, word: number): numbe
   return count;
 }
 
-describe('the filter of ids that have left memory', () => {
-  it('never denies an id that was added, whatever memory it may take', () => {
+describe('the Bloom filter of evicted ids', () => {
+  it('has no false negatives, whatever its memory limit', () => {
     fc.assert(
       fc.property(
         fc.integer(),
@@ -41,7 +41,7 @@ describe('the filter of ids that have left memory', () => {
     expect(filter.bytes).toBe(0);
   });
 
-  it.each([0, 1, 2, 3])('denies nearly all others, if ids differ in word %i alone', (word) => {
+  it.each([0, 1, 2, 3])('has few false positives if ids differ only in word %i', (word) => {
     const filter = new IdFilter(7, 2 * MIB);
     const count = 400_000;
     for (let n = 0; n < count; n += 1) filter.add(idAt(n, word), 0);
@@ -61,7 +61,7 @@ describe('the filter of ids that have left memory', () => {
     expect(maybes(filter, 0, 2_000_000, 1)).toBe(2_000_000);
   });
 
-  it('says maybe of every id once it has no memory to know one by', () => {
+  it('answers maybe for every id if it has no memory at all', () => {
     const filter = new IdFilter(3, 31);
     expect(filter.mayContain(idAt(1, 0), 0)).toBe(false);
     filter.add(idAt(1, 0), 0);
@@ -69,7 +69,7 @@ describe('the filter of ids that have left memory', () => {
     expect(maybes(filter, 0, 100, 0)).toBe(100);
   });
 
-  it('errs on other ids under another seed, so that none can be chosen to be wrong', () => {
+  it('has other false positives under another seed, so that none can be chosen', () => {
     const [one, two] = [new IdFilter(1, 1_024), new IdFilter(2, 1_024)];
     for (let n = 0; n < 1_500; n += 1) {
       one.add(idAt(n, 0), 0);

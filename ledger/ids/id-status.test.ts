@@ -6,7 +6,10 @@ import { OpenPool } from './open-pool.ts';
 const idOf = (number: number) => Uint32Array.of(number, 0, 0, 0);
 const NUMBERS = Array.from({ length: 300 }, (_, i) => i + 1);
 
-/** Each id is its own timestamp. Every seventieth is burnt, and the others have rows. */
+/**
+ * Returns an index in which each id is its own timestamp. Every 70th is a failed id, and the others
+ * have rows.
+ */
 function filled(residentMax: number): KnownIds {
   const ids = new KnownIds(7, residentMax, { bytesMax: 1 << 16, windowIds: 64 }, new OpenPool());
   for (const number of NUMBERS) {
@@ -26,7 +29,7 @@ function filled(residentMax: number): KnownIds {
 const residentOf = (ids: KnownIds) =>
   NUMBERS.filter((number) => ids.locateResident(idOf(number), 0) !== IdStatus.none);
 
-it.each([299, 231, 230, 100, 0])('keeps the newest %i of rows and burnt ids together', (most) => {
+it.each([299, 231, 230, 100, 0])('keeps the newest %i of rows and failed ids together', (most) => {
   const ids = filled(most);
   ids.evict(ids.rows.end, ids.burnt.end);
   expect(residentOf(ids)).toEqual(NUMBERS.slice(NUMBERS.length - most));

@@ -69,7 +69,7 @@ describe('the id index', () => {
     );
   });
 
-  it('keeps every id while it grows, and gives their room back when they go', () => {
+  it('keeps every id while it grows, and frees their slots when they are removed', () => {
     const ids = new Ids(7);
     const count = 50_000;
     for (let id = 1; id <= count; id += 1) ids.add(BigInt(id) << 64n);

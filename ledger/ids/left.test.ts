@@ -8,12 +8,12 @@ function afterAsking(doubts: readonly boolean[]): LeftIds {
   return left;
 }
 
-it('makes its filter as soon as more than a sixteenth of a window is in doubt', () => {
+it('builds its filter as soon as more than 1/16 of a window needs a lookup', () => {
   expect(afterAsking(Array(4).fill(true)).isFilling).toBe(false);
   expect(afterAsking(Array(5).fill(true)).isFilling).toBe(true);
 });
 
-it('makes none while each window has fewer doubts', () => {
+it('builds no filter while each window needs fewer lookups', () => {
   const doubts = Array.from({ length: 640 }, (_, i) => i % 16 === 0);
   expect(afterAsking(doubts).isFilling).toBe(false);
 });
@@ -87,7 +87,7 @@ describe.each<[string, (n: number) => bigint]>([
   );
 });
 
-it('takes no id that has left for new, while sources of ids come and go', () => {
+it('never takes an evicted id for new, while sources of ids come and go', () => {
   const unit = new Unit();
   const sources = [uuid, inTimeOrder, hashed, ofRange, (n: number) => 2n ** 50n - BigInt(n)];
   for (let n = 0; n < 3_000; n++) {
@@ -96,7 +96,7 @@ it('takes no id that has left for new, while sources of ids come and go', () => 
   }
 });
 
-it('changes no answer while the ids of an entry are asked for', () => {
+it('changes no answer while the ids of an entry are checked', () => {
   const left = new LeftIds(7, { bytesMax: 1_024, windowIds: 64 });
   left.load(wordsOf([2n ** 100n]));
   const ask = (first: bigint): void => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { TwoUnits } from '../testing/two-units.ts';
 import { brokenChannels } from './halves.ts';
 
-it('tells for each pair of states of two units whether a cluster could have had it', () => {
+it('decides for each pair of states of 2 units whether a cluster could have had it', () => {
   const steps: ((units: TwoUnits) => TwoUnits)[] = [
     (units) => units.book(1n),
     (units) => units.complete(),

@@ -12,8 +12,8 @@ const hasher = new Hasher();
 const LIMIT = 300;
 
 /**
- * The check follows the books of a unit: the records of its audit log must give exactly the
- * accounts that it has, and the sums in each of its seals must be those of the records before it.
+ * Checks a unit's audit log against its books: the records must replay to exactly its accounts, and
+ * each seal's totals must match the records before it.
  */
 export class AuditCheck {
   readonly #replay = new RecordsReplay();

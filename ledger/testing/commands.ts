@@ -19,20 +19,23 @@ import { AccountBit, type AccountFields, Flag, has, type TransferFields } from '
 import type { Results } from '../state/results.ts';
 import { getWords, idWords, packAccounts, packTransfers, putWords } from './records.ts';
 
-/** An entry's sub-batch asks for this. */
+/** One sub-batch of a log entry, as a plain object. */
 export type Command =
   | {
       readonly kind: 'accounts';
       readonly events: readonly AccountFields[];
       readonly balances: boolean;
       /**
-       * The request's first event is imported. If this is left out, the first of these events
+       * Whether the request's first event is imported. By default, the first of these events
        * decides.
        */
       readonly imported?: boolean;
-      /** The accounts are spread ones, which their own unit has created. */
+      /**
+       * Whether the events are parts of spread (sharded) accounts that their own unit has already
+       * created.
+       */
       readonly parts?: boolean;
-      /** These are whole chains whose accounts live in other units too. */
+      /** Whether the events are whole linked chains with accounts in other units too. */
       readonly overUnits?: boolean;
     }
   | {
@@ -40,11 +43,11 @@ export type Command =
       readonly events: readonly TransferFields[];
       readonly balances: boolean;
       /**
-       * The request's first event is imported. If this is left out, the first of these events
+       * Whether the request's first event is imported. By default, the first of these events
        * decides.
        */
       readonly imported?: boolean;
-      /** These are whole chains that touch other units too. */
+      /** Whether the events are whole linked chains that touch other units too. */
       readonly overUnits?: boolean;
     }
   | {
@@ -53,7 +56,7 @@ export type Command =
       readonly finished: bigint;
       readonly items: readonly DecideItem[];
       readonly balances: boolean;
-      /** The epoch is the home unit's. @default 0 */
+      /** The epoch of the originating (home) unit. @default 0 */
       readonly epoch?: number;
     }
   | {
@@ -64,24 +67,24 @@ export type Command =
     }
   | {
       readonly kind: 'expire';
-      /** These are the timestamps of the pending transfers. */
+      /** Timestamps of the pending transfers to expire. */
       readonly timestamps: readonly bigint[];
     };
 
 export interface CompleteItem {
   readonly sequence: bigint;
   readonly status: number;
-  /** The epoch is the far unit's. @default 0 */
+  /** The epoch of the deciding (far) unit. @default 0 */
   readonly epoch?: number;
-  /** The answer may tell what was booked. */
+  /** The amount that the deciding unit booked, if it reports one. */
   readonly booked?: bigint;
 }
 
 export interface DecideItem {
   readonly sequence: bigint;
-  /** This is a CrossingKind. */
+  /** A `CrossingKind`. */
   readonly kind: number;
-  /** A new account's words are here in the fields of a transfer. */
+  /** The transfer, or a new account's words read as the fields of a transfer. */
   readonly record: TransferFields;
 }
 
@@ -94,7 +97,10 @@ export interface Result {
   readonly sequence: bigint;
   readonly debit: Balances | null;
   readonly credit: Balances | null;
-  /** A decision may tell what it has booked. Then the timestamp, unit and sequence are left out. */
+  /**
+   * The amount that a decision booked, if it reports one. The timestamp, unit and sequence are then
+   * omitted.
+   */
   readonly booked?: bigint;
 }
 
@@ -107,14 +113,17 @@ export function balancesOf(account: AccountFields): Balances {
   ];
 }
 
-/** The request's first event decides, unless the sub-batch says what that was. */
+/**
+ * Whether the command's request is an import: `imported` if it is given, and otherwise the flag of
+ * the first event.
+ */
 export function importedOf(command: Command & { kind: 'accounts' | 'transfers' }): boolean {
   const first = command.events[0];
   if (command.imported !== undefined || first === undefined) return command.imported ?? false;
   return has(first, command.kind === 'accounts' ? AccountBit.imported : Flag.imported);
 }
 
-/** Makes a log entry's sub-batch of the command. */
+/** Packs the command into a sub-batch of a log entry. */
 export function packCommand(command: Command): Uint32Array {
   if (command.kind === 'expire') {
     const items = new Uint32Array(command.timestamps.length * EXPIRE_ITEM_WORDS);

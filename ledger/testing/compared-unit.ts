@@ -15,14 +15,14 @@ import { type UnitOptions, UnitUnderTest } from './unit-under-test.ts';
 const PLAIN = { unit: 0, sequence: 0n, debit: null, credit: null };
 
 /**
- * A unit that owns all accounts, beside the model. They must agree on every result, account, row
- * and deadline.
+ * A test unit that owns all accounts, and runs next to the reference model. They must agree on
+ * every result, account, row and deadline.
  */
 export class ComparedUnit extends UnitUnderTest {
   readonly model = new ModelLedger();
   readonly #rows = new FeedCheck(this.model);
   readonly #folds = new FeedCheck(this.model);
-  /** The model replaces an account when it changes, so what was packed once stays good. */
+  /** Cache of packed accounts. The model's accounts are immutable, so an entry never goes stale. */
   readonly #packed = new WeakMap<AccountFields, Uint32Array>();
   /** The ids of pending transfers by their timestamps. */
   readonly #pendingIds = new Map<bigint, bigint>();
@@ -70,7 +70,10 @@ export class ComparedUnit extends UnitUnderTest {
     this.#checkState(this.forgetful);
   }
 
-  /** Compares reads that no entry needs: of these ids and accounts, and of what is due. */
+  /**
+   * Compares the unit's read queries with the model: for these transfer ids and accounts, and for
+   * the expiries that are due.
+   */
   checkReads(ids: readonly bigint[], accounts: readonly bigint[]): void {
     const { model, plain, forgetful, books } = this;
     for (const id of ids) checkTransfer(model, plain, forgetful, books, id);

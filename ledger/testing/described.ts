@@ -2,7 +2,7 @@ import type { Command } from './commands.ts';
 import { accountOf, transferOf } from './records.ts';
 import { shown } from './same.ts';
 
-/** Writes a command for whoever looks at a failing run: of each event what is not as in most. */
+/** Formats a command for a failure report, showing only each event's unusual fields. */
 export function described(command: Command): string {
   if (command.kind !== 'accounts' && command.kind !== 'transfers') return shown(command);
   const usual: object = command.kind === 'accounts' ? accountOf({}) : transferOf({ amount: 0n });

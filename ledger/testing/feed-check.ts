@@ -20,37 +20,40 @@ import type { Booking } from '../model/state.ts';
 import { balancesOf } from './commands.ts';
 import { packTransfers, putWords } from './records.ts';
 
-/** The books must be given this for a run of events, in packed form. */
+/** The packed rows that the books must receive for a run of events. */
 export interface ExpectedRows {
   readonly transfers: Uint32Array;
   readonly pendings: Uint32Array;
   readonly requested: Uint32Array;
   readonly burnt: Uint32Array;
-  /** The two rows of one transfer are in no order. */
+  /** The expected history rows. The 2 rows of one transfer may be in either order. */
   readonly history: readonly Uint32Array[];
 }
 
-/** Follows the model's bookings, and says for each what rows a machine must make of it. */
+/**
+ * Follows the reference model's bookings, and computes the rows that a state machine must produce
+ * for each.
+ */
 export class FeedCheck {
   readonly #ledger: ModelLedger;
-  /** Each account's newest row has this row timestamp. */
+  /** Row timestamp of each account's newest row, by account id. */
   readonly #latest = new Map<bigint, bigint>();
   readonly #handles = new Map<bigint, number>();
   #next = 0;
   #burnt = 0;
-  /** Each account has so many rows by then. */
+  /** Number of rows seen so far, by account id. */
   readonly #counts = new Map<bigint, number>();
 
   constructor(ledger: ModelLedger) {
     this.#ledger = ledger;
   }
 
-  /** This many events were taken. */
+  /** Number of bookings processed so far. */
   get done(): number {
     return this.#next;
   }
 
-  /** Returns what is expected of the events since the last call. */
+  /** Returns the expected rows for the bookings since the last call. */
   takeExpected(): ExpectedRows {
     const events = this.#ledger.bookings.slice(this.#next);
     this.#next = this.#ledger.bookings.length;
@@ -119,7 +122,10 @@ export class FeedCheck {
     });
   }
 
-  /** Accounts never go, but those of a chain that is undone, which no event names. */
+  /**
+   * Returns an account's handle. Handles are stable: only a rolled-back chain removes accounts, and
+   * no booking names those.
+   */
   #handleOf(account: bigint): number {
     if (!this.#handles.has(account)) {
       this.#handles.clear();

@@ -6,7 +6,7 @@ type Change = Partial<AccountFields>;
 
 const HISTORY = AccountBit.history;
 
-/** Every unit starts with accounts of these flags. */
+/** The flags of the accounts with which every test unit starts. */
 export const FIRST_FLAGS: readonly number[] = [
   0,
   0,
@@ -50,8 +50,8 @@ const IMPORTED: readonly ((pool: Pool, event: AccountFields) => Change)[] = [
 ];
 
 /**
- * Makes an account with an id of the pool, or one that no transfer
- * names. The last ids of the pool never come to be.
+ * Generates an account with an id from the pool, or with one that no transfer names. The pool's
+ * last ids are never created.
  */
 export function makeAccount(pool: Pool): AccountFields {
   const { random, accounts, ledger } = pool;

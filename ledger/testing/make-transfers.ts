@@ -51,7 +51,10 @@ export function makeTransfer(pool: Pool): TransferFields {
   }
 }
 
-/** Sets a block, or lifts one so often that most accounts have none. */
+/**
+ * Generates a transfer that sets or lifts an account block (freeze). It lifts often enough that
+ * most accounts have none.
+ */
 export function makeBlocking(pool: Pool): TransferFields {
   const { random, ledger, accounts } = pool;
   const standing = [...ledger.pendings.values()].filter(
@@ -104,8 +107,8 @@ function timeout(random: Random): number {
 }
 
 /**
- * Makes a post or void for a chain, which names both accounts: of a pending transfer of
- * the chain's own, or of another. Now and then it names the wrong account or member.
+ * Generates a post or void for a linked chain, naming both accounts. Its pending transfer may be in
+ * the same chain. Sometimes it names the wrong account or transfer.
  */
 export function makeResolution(pool: Pool, chain: readonly TransferFields[]): TransferFields {
   const { random } = pool;
@@ -124,7 +127,7 @@ export function makeResolution(pool: Pool, chain: readonly TransferFields[]): Tr
   ]);
 }
 
-/** Makes a post or void of something pending, seldom of something resolved. */
+/** Generates a post or void of a pending transfer, or rarely of one that is already resolved. */
 function resolving(pool: Pool, flag: number, of?: TransferFields): TransferFields {
   const { random } = pool;
   const pending = random.oneIn(6) ? pool.anyPending() : (pool.openPending() ?? pool.anyPending());

@@ -30,11 +30,14 @@ import { joinRows, newestSeals } from '../state/seals.ts';
 import { type BooksImage, CLOSED_ROW_WORDS, emptyImage, type WriteBatch } from '../write-batch.ts';
 import { getWords, idWords } from './records.ts';
 
-/** These books are maps, which keep what a fold says and check little but its index. */
+/**
+ * In-memory books for tests, made of maps. They store each write batch, and check little except its
+ * index.
+ */
 export class MemoryBooks {
   #image: BooksImage;
   readonly #accounts: Uint32Array[] = [];
-  /** Rows of all legs are found by row timestamp, those of transfers by id too. */
+  /** Rows of all kinds, by row timestamp. */
   readonly #rows = new Map<bigint, Uint32Array>();
   readonly #ids = new Map<bigint, Uint32Array>();
   readonly #inOrder: Uint32Array[] = [];
@@ -45,7 +48,7 @@ export class MemoryBooks {
   readonly #decisions = new Map<bigint, Uint32Array>();
   readonly #channels = new Map<number, Uint32Array>();
   readonly history: Uint32Array[] = [];
-  /** Events are in the order of their sequence. */
+  /** Event rows, ascending by sequence number. */
   readonly #events: Uint32Array[] = [];
   #lastRowTimestamp = 0n;
 
@@ -120,7 +123,7 @@ export class MemoryBooks {
     };
   }
 
-  /** `ids` has four words for each id. */
+  /** Looks up transfer ids, which have 4 words each. */
   lookUp(ids: Uint32Array): LookUpResult[] {
     return rowsOf(ids, 4).map((words) => {
       const id = getWords(words, 0, 4);
@@ -130,9 +133,7 @@ export class MemoryBooks {
     });
   }
 
-  /**
-   * Returns the ids after this one, ascending, burnt ones too: at most `limit`, four words each.
-   */
+  /** Returns at most `limit` ids after `id`, including failed ids: ascending, 4 words each. */
   idsAfter(id: Uint32Array | null, limit: number): Uint32Array {
     const after = id === null ? -1n : getWords(id, 0, 4);
     const ids = [...this.#ids.keys(), ...this.#burnt].filter((known) => known > after);
@@ -140,7 +141,7 @@ export class MemoryBooks {
     return Uint32Array.from(ids.slice(0, limit).flatMap((known) => [...idWords(known)]));
   }
 
-  /** `timestamps` has two words for each. */
+  /** Returns the row for each timestamp (2 words), or null where there is none. */
   rowsAt(timestamps: Uint32Array): (Uint32Array | null)[] {
     return rowsOf(timestamps, 2).map((words) => {
       const row = this.#rows.get(getWords(words, 0, 2));
@@ -148,7 +149,7 @@ export class MemoryBooks {
     });
   }
 
-  /** The unit's audit log reads this. */
+  /** Returns the next records for the unit's audit log. */
   readAudit(after: AuditCursor, limit: number): AuditBatch {
     const from = this.#inOrder.findLastIndex((row) => rowTime(row) <= after.row) + 1;
     const rows = this.#inOrder.slice(from, from + limit);
@@ -165,7 +166,7 @@ export class MemoryBooks {
     );
   }
 
-  /** Returns all rows of all legs, ascending by row timestamp. */
+  /** Returns the rows of all kinds, ascending by row timestamp. */
   transfers(): Uint32Array[] {
     return [...this.#inOrder];
   }

@@ -14,7 +14,7 @@ export function packNote(content: string | Uint8Array, valueDay = 0, nonce = 1):
   return note;
 }
 
-/** Adds the notes of its `noted` records to a `createTransfers`. */
+/** Appends the transfer notes of its `noted` records to a `createTransfers` sub-batch. */
 export function withNotes(subBatch: Uint32Array, notes: readonly Uint32Array[]): Uint32Array {
   const words = Uint32Array.from([subBatch, ...notes].flatMap((part) => [...part]));
   words[SubBatchWord.kindAndFlags]! |= SubBatchFlag.notes << 16;
@@ -25,7 +25,7 @@ export function withNotes(subBatch: Uint32Array, notes: readonly Uint32Array[]):
 export interface UnpackedNote {
   readonly id: bigint;
   readonly timestamp: bigint;
-  /** This is a NoteForm. */
+  /** A `NoteForm`. */
   readonly form: number;
   readonly content: string | null;
 }

@@ -25,13 +25,16 @@ export function replayOldLog(rules: number, units: readonly UnitUnderTest[]): vo
   }
 }
 
-/** Applies the entry. The checksum covers its results and the digest after it. */
+/** Applies the entry, and returns a checksum over its results and the digest after it. */
 function sumOfEntry(unit: UnitUnderTest, payload: Uint32Array): number {
   const results = resultWords(unit.applyEntry(payload));
   return crc32(bytesOf(results), crc32(unit.plain.digest));
 }
 
-/** Folds and restarts. The checksum covers all records of the audit log and all seals. */
+/**
+ * Writes back and restarts the unit. Returns a checksum over all records of its audit log and all
+ * its seals.
+ */
 function sumOfAuditLog(unit: UnitUnderTest): number {
   unit.batch();
   unit.restart();

@@ -3,13 +3,16 @@ import type { ModelLedger } from '../model/ledger.ts';
 import type { Pending } from '../model/state.ts';
 import type { Random } from './random.ts';
 
-/** The events of one command are drawn from the state before it, and from new ids. */
+/**
+ * The inputs from which one random command's events are generated: the state before it, and a
+ * source of new ids.
+ */
 export class Pool {
   readonly random: Random;
   readonly ledger: ModelLedger;
-  /** Transfers name these accounts. Most exist; the last two never do. */
+  /** The account ids that generated transfers name. Most exist, and the last 2 never do. */
   readonly accounts: readonly bigint[];
-  /** The request's first event is at this time. */
+  /** Timestamp of the request's first event. */
   readonly now: bigint;
   readonly newId: () => bigint;
   #pendings: readonly Pending[] | null = null;
@@ -26,7 +29,7 @@ export class Pool {
     this.newId = from.newId;
   }
 
-  /** These accounts exist. */
+  /** Those of `accounts` that exist. */
   get known(): readonly bigint[] {
     this.#known ??= this.accounts.filter((id) => this.ledger.accounts.has(id));
     return this.#known;

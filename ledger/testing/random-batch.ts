@@ -15,7 +15,8 @@ const SWEEPS = [
 ];
 
 /**
- * Makes a request to create transfers. `sent` are those asked for lately; the request's are added.
+ * Generates a request to create transfers. `sent` has recently requested transfers, and the new
+ * ones are added to it.
  */
 export function transfersCommand(
   pool: Pool,
@@ -89,7 +90,10 @@ function simpleEvents(pool: Pool, size: number): TransferFields[] {
   });
 }
 
-/** Picks, now and then, what was asked lately, or one that is booked, changed or not. */
+/**
+ * Sometimes returns a recently requested or booked transfer to send again, possibly changed.
+ * Otherwise returns null.
+ */
 function sentBefore(pool: Pool, sent: readonly TransferFields[]): TransferFields | null {
   const { random } = pool;
   if (sent.length === 0 || !random.oneIn(6)) return null;
@@ -121,14 +125,14 @@ export function accountsCommand(pool: Pool, size: number): Command & { kind: 'ac
 }
 
 /**
- * The request's first event decides, and it may be in another unit. Seldom the sub-batch says
- * otherwise.
+ * Returns whether a sub-batch claims to be an import. Usually that is `first`, but rarely not,
+ * because the request's first event may be in another unit.
  */
 function importedOf(random: Random, first: boolean): boolean {
   return random.oneIn(40) ? !first : first;
 }
 
-/** Makes runs of linked events, at times open at the end. */
+/** Sometimes links runs of the events into chains, and may leave the last chain open. */
 function chained<E extends { readonly flags: number }>(random: Random, events: readonly E[]): E[] {
   if (!random.oneIn(3)) return [...events];
   const often = random.oneIn(2);

@@ -15,7 +15,7 @@ import { accountsCommand, chainsCommand, transfersCommand } from './random-batch
 import { waiting } from './read-checks.ts';
 
 const SPREAD = [spreadId(0), spreadId(1)];
-/** Every world starts with these accounts. The last one is of another ledger. */
+/** The accounts with which every random world starts. The last is in another ledger. */
 export const FIRST_ACCOUNTS = [
   ...SPREAD.map((id) => accountOf({ id, flags: AccountBit.spread })),
   ...FIRST_FLAGS.map((flags, n) =>
@@ -24,20 +24,25 @@ export const FIRST_ACCOUNTS = [
 ];
 export const ACCOUNTS = [1n, 2n, 3n, 4n, 5n, 6n, 7n, 8n, ...SPREAD, 9n, 10n, 11n, 12n];
 /**
- * The time is in between, so that timeouts of seconds end and those of years pass the end of time.
+ * A start time so late that timeouts of years overflow the timestamp range, while timeouts of
+ * seconds don't.
  */
 const LATE_TIMESTAMP = 2n ** 62n + 2n ** 61n;
-/** A command of the largest worlds has so many events. */
+/** Maximum number of events in one command, in the largest random worlds. */
 const LARGE_MAX = 2_500;
 
-/** Whoever counts is told what was asked and what came of it. */
+/** Callback that receives each command and its results, for statistics. */
 export type Watch = (command: Command, results: readonly Result[]) => void;
 
-/** The world is one unit, to which each step does something that its seed and the state decide. */
+/**
+ * A randomized test of one unit against the reference model. The seed and the state determine each
+ * step.
+ */
 export class RandomWorld {
   readonly unit: ComparedUnit;
   /**
-   * Large worlds have few but large requests, so that tables grow and chains undo over their pages.
+   * Whether the world has few but large requests, so that tables grow and chains roll back across
+   * pages.
    */
   readonly isLarge: boolean;
   readonly #watch: Watch;
@@ -151,7 +156,10 @@ export class RandomWorld {
     return new Pool({ random, ledger: this.unit.model, accounts: ACCOUNTS, now, newId });
   }
 
-  /** Picks what is next to expire, due or not, and seldom also what is resolved by now. */
+  /**
+   * Returns a command that expires the next pending transfers, due or not, and rarely also one that
+   * is already resolved.
+   */
   #expire(random: Random): Command {
     const ledger = this.unit.model;
     const count = this.isLarge ? random.below(LARGE_MAX) : 1 + random.below(5);
@@ -169,7 +177,9 @@ export class RandomWorld {
     if (time < TIMESTAMP_MAX - 10n * SECOND_NS) this.unit.advanceTo(time);
   }
 
-  /** Waits to the very deadline, one ns before it or after it, or some time later. */
+  /**
+   * Advances time to exactly the next deadline, to 1 ns before or after it, or to some time later.
+   */
   #waitForDeadline(random: Random): void {
     const next = waiting(this.unit.model);
     if (next.length === 0) return;

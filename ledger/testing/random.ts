@@ -1,4 +1,4 @@
-/** A 32-bit seed fixes these pseudo-random choices (mulberry32). */
+/** A pseudo-random generator (mulberry32) with a 32-bit seed. */
 export class Random {
   #state: number;
 
@@ -14,7 +14,7 @@ export class Random {
     return (x ^ (x >>> 14)) >>> 0;
   }
 
-  /** Draws from 0 on; `end` itself is never drawn. */
+  /** Returns a random integer in [0, `end`). */
   below(end: number): number {
     return Math.floor((this.next32() / 0x1_0000_0000) * end);
   }

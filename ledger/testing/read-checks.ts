@@ -40,7 +40,10 @@ function stateOf(ledger: ModelLedger, id: bigint): number {
   return state === undefined ? PendingState.none : PendingState[state];
 }
 
-/** Compares an account's rows, newest first, and where it stands among the others. */
+/**
+ * Compares an account's rows, newest first, and its position among the accounts with the reference
+ * model.
+ */
 export function checkHistory(
   ledger: ModelLedger,
   plain: Machine,
@@ -90,7 +93,7 @@ export function checkDue(ledger: ModelLedger, machine: Machine, now: bigint): vo
   }
 }
 
-/** Returns the pending transfers that are to expire, next first. */
+/** Returns the pending transfers that have a deadline, earliest first. */
 export function waiting(ledger: ModelLedger): { deadline: bigint; timestamp: bigint }[] {
   const all: { deadline: bigint; timestamp: bigint }[] = [];
   for (const { state, deadline, record } of ledger.pendings.values()) {

@@ -3,15 +3,15 @@ import { RowKind, RowKindFlag, TransferFlag } from '../layout.ts';
 import type { Balances } from './commands.ts';
 import { type TransferFields, unpackAccount, unpackTransfer } from './records.ts';
 
-/** A record does this to the pending and to the posted amount, in times of its own amount. */
+/** The multiples of a record's amount that it adds to the pending and to the posted balance. */
 type Effect = readonly [pending: number, posted: number];
 
 /**
- * All balances of a unit follow from the records of its audit log alone, by the table in
+ * Computes a unit's balances from its audit records alone, by the table in
  * docs/reference/audit-format.md.
  */
 export class RecordsReplay {
-  /** Accounts are in the order of their creation. */
+  /** Balances by account id, in order of creation. */
   readonly accounts = new Map<bigint, Balances>();
 
   apply(records: Uint32Array): void {
@@ -71,7 +71,7 @@ export class RecordsReplay {
   }
 }
 
-/** The transfer went to the other unit without a hold. */
+/** Whether a cross-unit transfer with these flags was sent without a reservation (hold) row. */
 function isEarmarked(flags: number): boolean {
   const both = TransferFlag.balancingDebit | TransferFlag.balancingCredit;
   return (flags & TransferFlag.imported) !== 0 || (flags & both) === both;

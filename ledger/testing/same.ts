@@ -1,11 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 
-/** Two sides that must agree do not. */
+/** Thrown when 2 values that a test compares differ. */
 export class Difference extends Error {
   override readonly name = 'Difference';
 }
 
-/** Compares quickly where all is well, and says what differs where it is not. */
+/**
+ * Throws a `Difference` that describes the mismatch unless the values are deeply equal. Fast if
+ * they are.
+ */
 export function same(actual: unknown, expected: unknown, what: string | (() => string)): void {
   if (isDeepStrictEqual(actual, expected)) return;
   const title = typeof what === 'string' ? what : what();

@@ -9,7 +9,7 @@ import { dealtSlots, UNITS, unitOfAccount } from './slots.ts';
 
 const SLOTS = new Uint8Array(dealtSlots(UNITS.length).buffer);
 
-/** The seals of all units for one epoch must add up, also by the auditors' own program. */
+/** Checks that all units' seals of one epoch balance, also with the auditors' verifier. */
 export function checkCut(epoch: number, seals: readonly Uint32Array[]): void {
   const unitOf = (words: Uint32Array, at: number) => unitOfAccount(getWords(words, at, 4));
   same(trialBalance(epoch, seals, unitOf).wrong, [], `what is wrong at epoch ${epoch}`);
@@ -19,7 +19,7 @@ export function checkCut(epoch: number, seals: readonly Uint32Array[]): void {
   );
 }
 
-/** The TOTAL rows of a seal must say what the accounts add up to. */
+/** Checks that a seal's TOTAL rows equal the sums over the accounts. */
 export function checkTotals(accounts: readonly AccountFields[], totals: Uint32Array): void {
   const expected = new Map<string, bigint[]>();
   for (const account of accounts) {

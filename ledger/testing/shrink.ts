@@ -1,4 +1,7 @@
-/** Leaves out ever smaller runs of items as long as what is left still fails. */
+/**
+ * Shrinks a failing test input by removing ever smaller runs of items, as long as the rest still
+ * fails.
+ */
 export function shrink<T>(all: readonly T[], fails: (some: readonly T[]) => boolean): T[] {
   let items = [...all];
   for (let run = Math.ceil(items.length / 2); run > 0; run = run === 1 ? 0 : Math.ceil(run / 2)) {

@@ -5,7 +5,7 @@ import { idWords } from './records.ts';
 
 export const UNITS = [1, 2, 3] as const;
 
-/** Deals slots out to the units in turn. */
+/** Returns a slot map that assigns the hash slots to the units round-robin. */
 export function dealtSlots(units: number): Uint16Array {
   return Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => 1 + (slot % units));
 }

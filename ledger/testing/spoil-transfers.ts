@@ -4,12 +4,12 @@ import type { AccountFields, TransferFields } from './records.ts';
 
 type Change = Partial<TransferFields>;
 
-/** A spoiler makes an event fail; null: the state offers no way to it now. */
+/** Returns a change that makes an event fail, or null if the current state offers none. */
 type Spoiler = (pool: Pool, event: TransferFields) => Change | null;
 
 const CLEARING = 2n ** 128n - 2n ** 64n + ((1n << 32n) | (2n << 16n) | 1n);
 
-/** These spoil every kind of event. */
+/** Changes that make any kind of event fail. */
 const ANY: readonly Spoiler[] = [
   () => ({ timestamp: 1n }),
   ({ random }, { flags }) => ({ flags: flags | (1 << (10 + random.below(6))) }),
@@ -90,7 +90,7 @@ const RESOLVING: readonly Spoiler[] = [
   },
 ];
 
-/** These import times are near to everything that they are compared with. */
+/** Changes that set an import's timestamp near each value with which it is compared. */
 const IMPORTED: readonly Spoiler[] = [
   () => ({ timestamp: 0n }),
   () => ({ timestamp: TIMESTAMP_MAX + 1n }),
@@ -111,7 +111,7 @@ export function spoil(pool: Pool, event: TransferFields): TransferFields {
   return { ...event, ...pool.random.pick(choices)(pool, event) };
 }
 
-/** Sends a stored transfer again, as it was asked for or with one field changed. */
+/** Returns a stored transfer to send again, as it was requested or with one field changed. */
 export function again(pool: Pool, stored: TransferFields): TransferFields {
   const { random, accounts } = pool;
   const timestamp = has(stored, Flag.imported) ? pool.now - 1n : 0n;

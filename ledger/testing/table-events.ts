@@ -28,20 +28,20 @@ const TRANSFER_FLAGS = [
   'blocking_amount',
 ];
 
-/** The names in a table stand for this at a moment of the run. */
+/** Resolves the names in a test table to their values at the current point of the run. */
 export interface Names {
   account(name: string): bigint;
   time(expression: string): bigint;
   newId(): bigint;
 }
 
-/** Makes the event of a line that begins with its verb. */
+/** Builds the account event of a test table's line, whose first word is the verb. */
 export function accountEvent({ words, fields }: TableLine, names: Names): AccountFields {
   const [, id = '', ...flags] = words;
   return changeAccount(accountOf({ id: idOf(id, names) }), flags, fields, names);
 }
 
-/** `words` and `fields` are as on a ladder's rung: those named are set. */
+/** Returns the account with the flags and fields set that a rung of a test table's ladder names. */
 export function changeAccount(
   event: AccountFields,
   words: readonly string[],

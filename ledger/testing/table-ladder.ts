@@ -16,9 +16,10 @@ export interface Probe {
 }
 
 /**
- * A ladder is an event and, by descending precedence, what makes it fail with which status. Each
- * rung is tried alone, with every later rung, and with all later ones: it gives its own status each
- * time. Where two rungs set one field, or flags, the earlier has its way.
+ * Expands a ladder: an event, and the changes (rungs) that make it fail, by descending precedence
+ * of their statuses. Each rung is tried alone, with each later rung, and with all later rungs, and
+ * must return its own status each time. Where 2 rungs set the same field or flags, the earlier
+ * wins.
  */
 export function* probesOf(
   head: TableLine,

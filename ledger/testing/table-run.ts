@@ -21,7 +21,7 @@ export function statusName(kind: 'accounts' | 'transfers', status: number): stri
   return STATUS_NAMES[kind].get(status) ?? `status ${status}`;
 }
 
-/** Runs a case, and throws at the first line that is not true. */
+/** Runs a test table's case, and throws at the first line whose expectation fails. */
 export function runCase({ lines }: TableCase): void {
   new CaseRun().run(lines);
 }
@@ -29,7 +29,7 @@ export function runCase({ lines }: TableCase): void {
 type Kind = 'accounts' | 'transfers' | 'expire';
 
 class CaseRun {
-  /** The machine forgets all that its books have. */
+  /** The unit under test, which evicts every row that its books have. */
   readonly #unit = new ComparedUnit(0);
   readonly #accounts = new Map<string, bigint>();
   readonly #names: Names;

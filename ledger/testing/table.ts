@@ -21,7 +21,7 @@ export interface TableLine {
   readonly isIndented: boolean;
   readonly words: readonly string[];
   readonly fields: ReadonlyMap<string, string>;
-  /** The status stands after the colon. */
+  /** The expected status, written after the colon, or null if the line has none. */
   readonly expected: string | null;
 }
 

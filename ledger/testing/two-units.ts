@@ -8,8 +8,8 @@ export const [PAYER, BANK] = [accountIn(1, 0), accountIn(1, 1)];
 export const [PAYEE, SHOP] = [accountIn(2, 0), accountIn(2, 1)];
 
 /**
- * Units 1 and 2 with two accounts each. Two of these that take the same steps have the same logs, so
- * one can stand for a cluster, and the other for what a single server has of it.
+ * Test units 1 and 2, with 2 accounts each. Instances that take the same steps have the same logs,
+ * so one can represent a cluster, and another what a single server has of it.
  */
 export class TwoUnits extends Units {
   readonly #start: bigint;
@@ -30,12 +30,14 @@ export class TwoUnits extends Units {
     return this.all.map(({ plain }) => plain);
   }
 
-  /** A transfer with the id n is booked in second n, whatever came before. */
+  /**
+   * Returns the time at which a transfer is booked: second n for the id n, whatever came before.
+   */
   timeOf(id: bigint): bigint {
     return this.#start + id * SECOND_NS;
   }
 
-  /** Without other fields the transfer opens a crossing from unit 1 to unit 2. */
+  /** Books a transfer, which by default opens a cross-unit transfer from unit 1 to unit 2. */
   book(id: bigint, fields: Partial<TransferFields> = {}, unit = 1): this {
     const events = [transferOf({ id, debit: PAYER, credit: PAYEE, amount: 5n, ...fields })];
     this.of(unit).advanceTo(this.timeOf(id));
@@ -43,14 +45,14 @@ export class TwoUnits extends Units {
     return this;
   }
 
-  /** The other unit decides the oldest open crossing of `home`. */
+  /** Has the other unit decide the oldest open cross-unit transfer of `home`. */
   decide(home = 1): this {
     const { to, command } = this.asks(home)[0]!;
     this.of(to).apply(command);
     return this;
   }
 
-  /** The oldest open crossing of `home` is decided and completed. */
+  /** Decides and completes the oldest open cross-unit transfer of `home`. */
   complete(home = 1): this {
     this.ask(this.asks(home)[0]!);
     return this;

@@ -21,40 +21,40 @@ import { same, sameWords } from './same.ts';
 import { checkTotals } from './seal-check.ts';
 import { dealtSlots, UNITS } from './slots.ts';
 
-/** The low word of this time is about to overflow. */
+/** The default start time, chosen so that its low word is about to overflow. */
 const FIRST_TIMESTAMP = (400_000_000n << 32n) - 20n;
 
 export interface OpenCrossing {
   readonly farUnit: number;
   readonly sequence: bigint;
-  /** This is a CrossingKind. */
+  /** A `CrossingKind`. */
   readonly kind: number;
   readonly record: TransferFields;
 }
 
 export interface UnitOptions {
-  /** The slots are dealt among so many units. */
+  /** Number of units among which the hash slots are divided. */
   readonly units?: number;
   readonly firstTimestamp?: bigint;
 }
 
 /**
- * A unit as two machines: one keeps everything in memory, the other folds into books, forgets,
- * looks up and restarts. Each entry goes to both, and they must agree. The records of the audit log
- * must replay to the balances in the books, and each seal must have the sums of the accounts.
+ * A test unit run as 2 state machines that must agree on every entry: one keeps everything in
+ * memory, and the other writes back, evicts, looks up and restarts. The audit records must replay
+ * to the balances in the books, and each seal must have the accounts' totals.
  */
 export class UnitUnderTest {
   readonly unit: number;
   readonly plain: Machine;
   forgetful: Machine;
   readonly books: MemoryBooks;
-  /** The next entry is applied by these rules. */
+  /** The rule version under which the next entry is applied. */
   ruleVersion: number = RuleVersion.last;
-  /** Sees each fold that the books get. */
+  /** Called with each write batch that the books get. */
   onWriteBatch: (batch: WriteBatch) => void = () => {};
   readonly #units: number;
   readonly #residentMax: number;
-  /** Payloads are found by index - 1; an empty entry has null. */
+  /** The payload of each log entry, at its index minus 1. Null for an empty entry. */
   readonly log: (Uint32Array | null)[] = [];
   readonly #audit = new AuditCheck();
   #now: bigint;
@@ -71,7 +71,7 @@ export class UnitUnderTest {
     this.forgetful = this.#load(this.books, residentMax, 2);
   }
 
-  /** The next entry's first event has this timestamp. */
+  /** Timestamp that the next entry's first event will get. */
   get now(): bigint {
     return this.#now;
   }
@@ -81,7 +81,7 @@ export class UnitUnderTest {
     this.#now = time;
   }
 
-  /** Time passes, and what is due by then expires. */
+  /** Advances time, and expires the pending transfers that are due by then. */
   expireDue(seconds: bigint): void {
     this.advanceTo(this.#now + seconds * SECOND_NS);
     const due = this.plain.dueTimeouts(this.#now, 1_000);
@@ -135,7 +135,8 @@ export class UnitUnderTest {
   }
 
   /**
-   * The forgetful machine gives the books what is new. They have it at once, or when told later.
+   * Takes a write batch from the evicting machine. It counts as written back at `once`, or only
+   * `later`.
    */
   batch(at: 'once' | 'later' = 'once'): WriteBatch | null {
     this.#holdWriteBatch();
@@ -157,7 +158,7 @@ export class UnitUnderTest {
     return seal;
   }
 
-  /** A new process loads the books, then replays the log from there. */
+  /** Simulates a restart: loads the books, then replays the log from there. */
   restart(): void {
     this.#batchInFlight = null;
     this.forgetful = this.#load(this.books, this.#residentMax, 3);
@@ -171,7 +172,7 @@ export class UnitUnderTest {
     same(accountsOf(this.forgetful), this.accounts(), 'accounts after a restart');
   }
 
-  /** A machine applies the whole log from its start, and must end where the others are. */
+  /** Replays the whole log on a new machine, which must end in the same state as the others. */
   replay(): void {
     const fresh = this.#load(new MemoryBooks(this.unit), 1_000_000, 4);
     this.log.forEach((payload, i) => {
@@ -245,7 +246,7 @@ export class UnitUnderTest {
   }
 }
 
-/** Returns the words that hold results. The buffer is longer. */
+/** Returns the part of the buffer that holds results. */
 export function resultWords({ words, subBatches }: Results): Uint32Array {
   const end = subBatches.reduce((sum, { count, stride }) => sum + count * stride, 0);
   return words.subarray(0, end);

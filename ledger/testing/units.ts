@@ -7,7 +7,7 @@ import { checkCut } from './seal-check.ts';
 import { UNITS } from './slots.ts';
 import { type OpenCrossing, UnitUnderTest } from './unit-under-test.ts';
 
-/** A decide waits for its answer, as the asking unit's leader has sent it. */
+/** A Decide request that a unit's leader has sent, and that awaits its response. */
 interface Asked {
   readonly from: number;
   readonly to: number;
@@ -15,8 +15,8 @@ interface Asked {
 }
 
 /**
- * Three units whose crossings a test takes through their steps by hand. Nothing is repeated and no
- * hints are sent: server/core/gateway/testing/bare-cluster.ts runs the whole protocol.
+ * 3 test units whose cross-unit transfers a test steps through by hand, without retries or ordering
+ * hints. server/core/gateway/testing/bare-cluster.ts runs the whole protocol.
  */
 export class Units {
   readonly all: readonly UnitUnderTest[];
@@ -43,7 +43,10 @@ export class Units {
     return this.of(unit).apply({ kind: 'accounts', events, balances: false, overUnits: true });
   }
 
-  /** Returns what the unit's leader asks others for now, a chain or a crossing each. */
+  /**
+   * Returns the Decide requests that the unit's leader would now send, one per chain or cross-unit
+   * transfer.
+   */
   asks(unit: number): Asked[] {
     const home = this.of(unit);
     const chains: OpenCrossing[][] = [];
@@ -61,7 +64,10 @@ export class Units {
     });
   }
 
-  /** Completes the asked unit's answer where it was asked; null: it has none yet. */
+  /**
+   * Applies a Decide request in its target unit, and completes it in the requesting unit. Returns
+   * null if there is no decision yet.
+   */
   ask({ from, to, command }: Asked): Result[] | null {
     const results = this.of(to).apply(command);
     const waits: number[] = [InternalStatus.crossing_opened, InternalStatus.in_flight];

@@ -293,7 +293,7 @@ describe('a damaged page of a store changes no export, and needs no operator', (
 
 const WRONG_STATES = 'UPDATE state SET state = zeroblob(128) WHERE account = 8 RETURNING 1';
 
-it('a sound store is checked once in a period without a finding, and not at all with 0', () => {
+it('an intact store is checked once per period without a finding, and never with 0', () => {
   expect(right.flat().filter((answer) => answer.startsWith('refused'))).toEqual([]);
   for (const checkMs of [CHECK_MS, 0]) {
     const server = started(checkMs);

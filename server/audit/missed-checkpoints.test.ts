@@ -65,7 +65,7 @@ describe('missed checkpoints', () => {
     expect(other).toHaveBeenCalledOnce();
   });
 
-  it('are only those that cover more than the own one', async () => {
+  it('are only those that cover more than the local one', async () => {
     expect(await keptFrom([has(4), has(5)])).toEqual([]);
   });
 });

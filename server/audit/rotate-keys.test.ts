@@ -41,7 +41,7 @@ function cluster(other: ServerKeys | Error) {
 }
 
 describe('new keys', () => {
-  it('come to every unit that lacks them', async () => {
+  it('reach every unit that does not have them', async () => {
     const { changed, rotate } = cluster(keysOf('a', 'b'));
     expect(await rotate()).toBe(1);
     expect(changed).toEqual([1, 2]);
@@ -55,7 +55,7 @@ describe('new keys', () => {
     ],
     ['has another one', keysOf('a', 'c'), /server 3 has other lines in its secret file/],
     ['does not answer', new Error('no connection'), /server 3 can't be asked.*no connection/],
-  ])('come to none if a server %s', async (_, other, message) => {
+  ])('reach no unit if a server %s', async (_, other, message) => {
     const { changed, rotate } = cluster(other);
     await expect(rotate()).rejects.toThrow(message);
     expect(changed).toEqual([]);

@@ -60,7 +60,7 @@ function start(
 }
 
 describe('rounds of checkpoints', () => {
-  it('sign all units but the one that no other server has come to yet', async () => {
+  it('sign all units except the one that no other server has reached yet', async () => {
     const isLate = ({ log }: LogHead) => log === 5;
     const signed = start((heads) => Promise.resolve(heads.map((head) => !isLate(head))));
     await until(() => signed.size === UNITS.length - 1);
@@ -77,7 +77,7 @@ describe('rounds of checkpoints', () => {
     expect(signed.has(5)).toBe(false);
   });
 
-  it('ask a server of its own logs alone, and sign none that no other zone keeps', async () => {
+  it('ask a server only about its own logs, and sign none that no other zone has', async () => {
     const cosign = vi.fn((heads: readonly LogHead[]) => Promise.resolve(heads.map(() => true)));
     const signed = start(cosign, undefined, undefined, undefined, (_, log) => log > 97);
     await until(() => signed.has(100));
@@ -85,7 +85,7 @@ describe('rounds of checkpoints', () => {
     expect(cosign.mock.calls.flat(2).map(({ log }) => log)).toEqual([98, 99, 100]);
   });
 
-  it('come each second, also where each takes most of one', async () => {
+  it('run every second, also when each takes most of a second', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     let calls = 0;

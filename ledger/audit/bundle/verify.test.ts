@@ -44,7 +44,7 @@ describe('notes', () => {
     '— PeterNeumann x08go/ZJkuBS9UG/SffcvIAQxVBtiFupLLr8pAcElZInNIuGUgYN1FFYC2pZSNXgKvqfqdngotpRZb6KE6RyyBwJnAM=\n' +
     '— EnochRoot rwz+eBzmZa0SO3NbfRGzPCpDckykFXSdeX+MNtCOXm2/5n2tiOHp+vAF1aGrQ5ovTG01oOTGwnWLox33WWd1RvMc+QQ=\n';
 
-  it('that Go has signed are signed, by whom one knows', async () => {
+  it('signed by Go verify with the known keys', async () => {
     const note = parseNote(bytes(NOTE));
     expect(await signersOf(note, [])).toEqual(new Set());
     expect(await signersOf(note, [ENOCH, PETER])).toEqual(new Set([PETER, ENOCH]));
@@ -84,12 +84,12 @@ describe('policies', () => {
     expect(await outcomeOf([signText(text, log), ...cosigned(by)])).toBe(outcome);
   });
 
-  it('take no plain signature for a cosignature: it says of no time that the log was seen', async () => {
+  it('accept no ordinary signature as a cosignature, because it has no time', async () => {
     const plain = signText(text, witnesses[2]!);
     expect(await outcomeOf([signText(text, log), plain, ...cosigned([0])])).toBe('signature_wrong');
   });
 
-  it('tell who cosigned, so that one that asks for nobody is seen', async () => {
+  it('report who cosigned, so that a policy without cosigners is noticed', async () => {
     const signedBy = async (by: readonly number[], last: string) => {
       const own = parsePolicy(bytes([...lines.slice(0, -1), last].join('\n')));
       const note = formatNote({ text, signatures: [signText(text, log), ...cosigned(by)] });
@@ -99,7 +99,7 @@ describe('policies', () => {
     expect(await signedBy([], 'quorum none')).toEqual([]);
   });
 
-  it('may have come by mail, with other line ends and a mark before them', () => {
+  it('may have other line endings and a byte order mark', () => {
     expect(parsePolicy(bytes(`\ufeff${lines.join('\r\n')}`))).toEqual(policy);
   });
 

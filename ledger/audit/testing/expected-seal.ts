@@ -13,7 +13,7 @@ export function entryOf(saltKey: Bytes, index: number, record: Uint32Array): Byt
   return Buffer.concat([salt, Buffer.from(record.buffer, record.byteOffset, record.byteLength)]);
 }
 
-/** `leaves` are the hashes of all entries of the log. */
+/** Returns an account's expected state, given the leaf hashes of all entries of the log. */
 export function stateOf(account: MadeAccount, leaves: readonly Bytes[]): Bytes {
   const [created, ...postings] = account.records.map((record) => leaves[record]!);
   return Buffer.concat([
@@ -67,7 +67,7 @@ function sumNode(hash: Bytes, sums: readonly bigint[]): SumNode {
   return { bytes: Buffer.concat([hash, ...numbers]), sums };
 }
 
-/** The tree has the shape of RFC 6962. */
+/** Returns the root of a tree with RFC 6962's shape, combining nodes with `join`. */
 export function root<T>(leaves: readonly T[], join: (left: T, right: T) => T): T {
   if (leaves.length === 1) return leaves[0]!;
   const k = 2 ** Math.ceil(Math.log2(leaves.length) - 1);

@@ -15,15 +15,13 @@ export const COLUMNS = [
 ] as const;
 type Column = (typeof COLUMNS)[number];
 
-/** The account should come out like this. */
+/** The expected state of an account after the generated audit records. */
 export interface MadeAccount extends Record<Column, bigint> {
   readonly id: bigint;
   readonly ledger: number;
   readonly code: number;
   readonly unit: number;
-  /**
-   * These are the numbers of its `account` record, among all records, and of those that move it.
-   */
+  /** Indexes, among all records, of the account's `account` record and of its postings. */
   readonly records: number[];
 }
 
@@ -41,15 +39,17 @@ const OTHER_UNITS = [2, 300];
 const LEDGERS = [7, 978];
 
 /**
- * The records of a unit are made up here, with what they should come to: by what each is meant to
- * do, not by what it says.
+ * Generates a unit's audit records for tests, with the expected balances. These are derived from
+ * each record's intent, not from its bytes.
  */
 export class MadeBooks {
   readonly accounts: MadeAccount[] = [];
   readonly #random: Random;
   readonly #records: Uint32Array[] = [];
   readonly #contents: Uint32Array[] = [];
-  /** These are pending transfers, and holds of crossings. */
+  /**
+   * Pending transfers that are still open. `#held` has the reservations of cross-unit transfers.
+   */
   readonly #pending: Open[] = [];
   readonly #held: Open[] = [];
   #epoch = 0;
@@ -70,7 +70,7 @@ export class MadeBooks {
     return this.#records.length;
   }
 
-  /** Returns `count` records from number `from` on, as a source gives them. */
+  /** Returns `count` records from index `from`, as an `AuditSource` would. */
   batch(from: number, count: number): AuditBatch {
     const records = this.#records.slice(from, from + count);
     const seals = records.filter((record) => record[0]! >>> 8 === RECORD_KIND.seal);
@@ -81,7 +81,7 @@ export class MadeBooks {
     };
   }
 
-  /** Adds something at random: one record, or one and its remainder. */
+  /** Adds one random record, followed by its `remainder` record if it has one. */
   step(): void {
     const random = this.#random;
     random.weighted<() => void>([
@@ -159,7 +159,10 @@ export class MadeBooks {
     this.#giveBack(posted, pending.amount - amount);
   }
 
-  /** Begins a crossing, or books it at once, as a member of a chain or as the far side. */
+  /**
+   * Begins a cross-unit transfer, or books it at once, as a linked transfer or as the deciding
+   * (far) side.
+   */
   #hold(): void {
     const balancing = this.#random.pick([0, F.balancingCredit]);
     const pending = this.#random.pick([0, F.pending]);

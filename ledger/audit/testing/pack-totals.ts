@@ -8,7 +8,7 @@ import {
 import { putWords } from '../../testing/records.ts';
 import { COLUMNS, type MadeAccount } from './made-books.ts';
 
-/** Makes a seal's content with nothing but totals. */
+/** Builds the content of an epoch seal that has only totals. */
 export function packTotals(
   epoch: number,
   after: number,

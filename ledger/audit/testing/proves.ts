@@ -1,7 +1,7 @@
 import { Failure, verifyConsistency, verifyInclusion } from '../bundle/verify.mjs';
 import type { TreeHead } from '../tree.ts';
 
-// These are the checks of auditors, as yes or no.
+// The verifier's proof checks, wrapped to return booleans.
 
 export function provesInclusion(
   { size, root }: TreeHead,

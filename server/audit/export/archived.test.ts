@@ -60,7 +60,7 @@ describe.each([
     { scope: { kind: 'trial-balance' }, to: timeOf(BASE - 1) },
     { scope: { kind: 'transfer', transfer: 6_000n } },
     { scope: { kind: 'consistency' }, since },
-  ])('gives the bundle that it gave before (%#)', (request) => {
+  ])('exports the same bundle as before (%#)', (request) => {
     expect(manifestOf(logs, request)).toBe(manifestOf(before, request));
   });
 
@@ -88,17 +88,17 @@ describe.each([
       { scope: { kind: 'transfer', transfer: RETIRED_ID } },
       'the transfer may be among them: give --backup',
     ],
-  ])('refuses what reaches behind it (%#)', (request, advice) => {
+  ])('refuses a period that starts before the horizon (%#)', (request, advice) => {
     const text = `archived: the records up to 1970-01-03T00:00:00.001Z (epoch 5) are in the backup only; ${advice}`;
     expect(() => filesOf(logs, request)).toThrow(text);
   });
 
-  it('tells a transfer that never was from one that is archived', () => {
+  it('distinguishes a transfer that never existed from an archived one', () => {
     const scope = { kind: 'transfer', transfer: 77n } as const;
     expect(() => filesOf(logs, { scope })).toThrow('transfer_not_found');
   });
 
-  it('makes no cut from behind it', () => {
+  it('exports no backup cut from before the horizon', () => {
     const question = { kind: 'cutEnd', epoch: EPOCHS, fromEpoch: BASE - 1 } as const;
     expect(() => whole(logs.ask(1, question))).toThrow(/^archived: .*continue the backup/);
   });

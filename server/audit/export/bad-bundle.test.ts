@@ -237,7 +237,7 @@ describe('the program', () => {
     [[folder, '--since', join(folder, 'policy.txt')], 'lies in the bundle'],
     [[folder, '--force'], 'not an option'],
     [[folder, folder], 'one folder at a time'],
-  ])('leaves with 2 where it was not asked well: %j', async (args, message) => {
+  ])('exits with 2 for invalid arguments: %j', async (args, message) => {
     const log = console.error;
     console.error = (line: string) => errors.push(line);
     try {

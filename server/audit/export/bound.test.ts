@@ -237,7 +237,7 @@ it("a statement has nothing of a counterparty's balance or other transfers", () 
   expect(showing(1n)).toEqual([]);
 });
 
-it('the proof of an id tells two transfers from two legs', async () => {
+it('the proof of an id distinguishes 2 transfers from 2 legs of one', async () => {
   const twice = new History([PAID, { ...PAID, unit: 1, debit: 8n, credit: 9n, text: null }]);
   expect(await outcome(twice.bundle(TRANSFER))).toBe('VERIFIED id_reused');
   expect(

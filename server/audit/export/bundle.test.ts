@@ -36,7 +36,7 @@ describe('a bundle', () => {
     }
   }
 
-  it('gives pieces while a slow search finds nothing', () => {
+  it('yields chunks while a slow search finds nothing', () => {
     let nowMs = 0;
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 6_000));
     onTestFinished(() => clock.mockRestore());
@@ -64,12 +64,12 @@ describe('a bundle', () => {
     expect(verdict).toBe('VERIFIED');
   });
 
-  it('of an older period has the newest checkpoint, for who signed former ones may have left', () => {
+  it('of an older period has the newest checkpoint, because earlier signers may have left', () => {
     const files = filesOf(logs, { to: { epoch: 1 } });
     expect(files.get('epochs/checkpoint')!.toString()).toBe(logs.epochs.newestCheckpoint()!.note);
   });
 
-  it('of a balance tells its ledger, for names of currencies are the word of the bank', async () => {
+  it('of a balance names its ledger, because currency names are not proved', async () => {
     const files = filesOf(logs, { scope: { kind: 'balance', account: 4n } });
     const { claims } = await verifyBundle(inMemory(files), { policy });
     expect(claims.at(-2)!.text).toMatch(/^account 4 in ledger 2 at .*: 1 postings, debits 7, /);
@@ -78,13 +78,13 @@ describe('a bundle', () => {
   it.each([
     [1, /ledger 1, unit 1 to 2: 0, pending 4$/],
     [2, /^all that was sent has arrived$/],
-  ])('of ledger %i tells what is between units', async (ledger, text) => {
+  ])('of ledger %i reports what is in transit between units', async (ledger, text) => {
     const files = filesOf(logs, { scope: { kind: 'ledger', ledger } });
     const { claims } = await verifyBundle(inMemory(files), { policy });
     expect(claims.at(-3)).toMatchObject({ claim: 'clearing', text: expect.stringMatching(text) });
   });
 
-  it('of the largest ledgers and sums is verified, and tells which transfer was dated back', async () => {
+  it('of the largest ledgers and sums is verified, and names the backdated transfer', async () => {
     const unit = new MadeUpUnit(1, slotsOf());
     const ledger = 2 ** 32 - 1;
     const amount = 2n ** 127n;

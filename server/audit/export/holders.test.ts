@@ -37,7 +37,7 @@ const manifestOf = (of: ExportedLogs, request: Partial<BundleRequest> = {}): str
 const logs = madeUpLogs(smallBank(), 2);
 
 describe('a bundle from other servers', () => {
-  it.each(SCOPES)('is the same as from replicas at hand: $kind', (scope) => {
+  it.each(SCOPES)('is the same as from local replicas: $kind', (scope) => {
     const request = { scope, from: { epoch: 1 } };
     expect(manifestOf(remote(logs), request)).toBe(manifestOf(logs, request));
   });
@@ -87,6 +87,6 @@ describe('a bundle from other servers', () => {
   });
 });
 
-it('refuses a question that it does not know', () => {
+it('refuses an unknown request', () => {
   expect(() => decodeQuestion(Uint8Array.of(1, 2, 3))).toThrow('question: it is malformed');
 });

@@ -17,7 +17,7 @@ it('the ledgers that a server knew are there for exports', () => {
   expect(readLedgers(folder)).toHaveLength(2);
 });
 
-it('a folder that takes nothing is told once, and ends no server', () => {
+it('an unwritable folder is logged once, and does not stop the server', () => {
   writeFileSync(join(folder, 'file'), '');
   const told: string[] = [];
   const file = new LedgersFile(join(folder, 'file'), (level) => told.push(level));

@@ -19,7 +19,7 @@ function refusal(request: Partial<BundleRequest>, of: ExportedLogs = logs): stri
   return 'exported';
 }
 
-describe('an export names why it can not be', () => {
+describe('a refused export names the reason', () => {
   it.each<[string, Partial<BundleRequest>]>([
     ['no_seal', { to: { epoch: 3 } }],
     ['no_seal', { to: { epoch: 0 } }],

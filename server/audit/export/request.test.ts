@@ -14,12 +14,12 @@ it.each<BundleRequest['scope']>([
   { kind: 'trial-balance' },
   { kind: 'transfer', transfer: 256n },
   { kind: 'consistency' },
-])('asks on the wire for what it was asked for: %o', (scope) => {
+])('survives the round trip through its message: %o', (scope) => {
   const request = { scope, from: { epoch: 3 }, to: { timeNs: 2n ** 63n - 1n }, since: ['a', 'b'] };
   expect(decoded(encodeMessage(ExportRequestSchema, messageOf(request)))).toEqual(request);
 });
 
-it('refuses points that name no place in time', () => {
+it('refuses points that are neither an epoch nor a valid time', () => {
   const bad = { scope: { kind: 'all' }, from: null, to: { timeNs: 2n ** 63n }, since: [] } as const;
   const refusal = 'to: neither an epoch nor a time below 2^63 ns';
   expect(() => decoded(encodeMessage(ExportRequestSchema, messageOf(bad)))).toThrow(refusal);

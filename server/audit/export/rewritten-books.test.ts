@@ -133,7 +133,7 @@ describe.each(Object.entries(REWRITTEN))('books with a transfer %s', (_, transfe
 });
 
 it.each([{ kind: 'all' }, { kind: 'ledger', ledger: 1 }] as const)(
-  'books of $kind with an account outside its unit fail, whoever has signed them: no statement would tell of it',
+  'books of $kind with an account outside its unit fail, whoever has signed them: no statement would show it',
   async (scope) => {
     const found = (ofSecond: bigint) => {
       const units = [1, 2].map((unit) => new MadeUpUnit(unit, slotsOf(2n)));

@@ -28,7 +28,7 @@ describe('old seals', () => {
     for (let steps = 0; units[0]!.store.shrink(); steps += 1) expect(steps).toBeLessThan(10);
   };
 
-  it('lose their states two days later, but for the first and last of each day', () => {
+  it('lose their states 2 days later, except for the first and last of each day', () => {
     const logs = madeUpLogs([unit], EPOCHS);
     thin(logs);
     expect(keptOf(logs)).toEqual([1, 1, 3, 4, 4, 6, 7, 8, 9, 10, 11, 12]);

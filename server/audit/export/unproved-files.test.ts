@@ -73,7 +73,7 @@ it('bundle.json has no field that nobody checks, and none twice', async () => {
 });
 
 it.each<BundleScope>([{ kind: 'transfer', transfer: 50n }, { kind: 'consistency' }])(
-  'a period is not believed where no seal tells one: %s',
+  'a period is rejected where no seal proves one: %s',
   async (scope) => {
     const later = saying(bundleOf(scope), ({ units }) => {
       units[0]!.fromTime = '1699999999000000000';
@@ -108,7 +108,7 @@ it('hashes beside a trial balance, which has all totals, fail', async () => {
   expect(await outcome(signedWith(files, path, longer))).toBe('totals_root');
 });
 
-it('a trial balance without its contents is told so', async () => {
+it('a trial balance without its contents fails with that reason', async () => {
   const files = [...bundleOf({ kind: 'trial-balance' })];
   const without = new Map(files.filter(([path]) => path !== 'unit-1/contents.bin'));
   expect(await outcome(signedAgain(without, logs))).toBe('file_missing');

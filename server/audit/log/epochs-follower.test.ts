@@ -107,7 +107,7 @@ describe('the log of epochs', () => {
     expect(server.ask([serverIn('b', late), serverIn('c', late)])).toBe(0);
   });
 
-  it('is made anew from books that begin at a base', () => {
+  it('is rebuilt from books that begin at a base', () => {
     const units = sealedUnits();
     for (const [i, unit] of units.entries()) unit.archive(RIGHT.units[i]!, 2);
     const stores = madeUpLogs(units, EPOCHS.length).units.map(({ store }) => store);

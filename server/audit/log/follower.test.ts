@@ -91,8 +91,8 @@ function checkpoint({ follower }: Bank): void {
   store.transaction(() => store.addCheckpoint({ size: log.size, note }));
 }
 
-describe('a follower', () => {
-  it('comes to the same log in one go, after a restart, and from a store that was damaged', () => {
+describe("a unit's tailer", () => {
+  it('computes the same log in one go, after a restart, and from a damaged store', () => {
     const bank = new Bank();
     const whole = bank.follow();
     expect(whole.size).toBe(bank.unit.records.length);
@@ -116,7 +116,7 @@ describe('a follower', () => {
     expect(bank.follower.open!.store.version).toBe(StoreVersion.thinned);
   });
 
-  it('says once that it stands still, and tries again, also when the clock was set back', () => {
+  it('logs once that it is stalled, and retries, also when the clock was set back', () => {
     const bank = new Bank();
     bank.failure = new Error('disk I/O error');
     bank.follow();
@@ -131,7 +131,7 @@ describe('a follower', () => {
     expect(bank.follower.progress.error).toBe('');
   });
 
-  it('holds no commits before it has caught up, or while it stands still', () => {
+  it('holds no commits before it has caught up, or while it is stalled', () => {
     const bank = new Bank();
     const none = new Uint32Array(0);
     const rows = new Uint32Array(TRANSFER_ROW_WORDS).fill(0x7fff_ffff);
@@ -147,7 +147,7 @@ describe('a follower', () => {
     expect(bank.released).toBe(3);
   });
 
-  it('knows how many transfers it still lacks', () => {
+  it('knows how many transfers it is behind', () => {
     const bank = new Bank();
     bank.follow();
     bank.book(10_000);
@@ -339,7 +339,7 @@ describe('books with a base', () => {
   });
 
   it.each([0, 2, 4, 6, 8, 10, 12, 14, 16, 20, 24])(
-    'that comes at step %i of a check are no damage',
+    'that arrives at step %i of a check are not taken for corrupt',
     (step) => {
       const bank = new Bank();
       for (const window of [1, 2, 3]) {
@@ -373,7 +373,7 @@ describe('books with a base', () => {
   });
 });
 
-describe('a large seal on a crowded machine', () => {
+describe('a large seal on a machine with all cores busy', () => {
   function sealing(isCrowded: boolean): Bank {
     const bank = new Bank();
     // The made-up records have their times in the first millisecond.
@@ -408,7 +408,7 @@ describe('a large seal on a crowded machine', () => {
         bank.follower = bank.start();
       },
     ],
-  ])('goes step by step, and comes to the same log without news once %s', (_, change) => {
+  ])('is hashed step by step, and yields the same log without new commits once %s', (_, change) => {
     const bank = stopped();
     change(bank);
     expect(bank.follow()).toEqual(atOnce);

@@ -75,7 +75,7 @@ test('batches are those of the books, whichever commits are missing or late', ()
   );
 });
 
-test('of commits that are here the books are asked for the first record alone', () => {
+test('for cached commits, only the first record is read from the books', () => {
   const recent = new RecentCommits(() => {});
   for (const one of commits.slice(0, 3)) recent.add(one);
   const limits: number[] = [];

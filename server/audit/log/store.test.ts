@@ -100,7 +100,7 @@ describe('hashes', () => {
     store.close();
   });
 
-  it('that are missing are told, not made up', () => {
+  it('that are missing are reported, not made up', () => {
     const store = open(newFile());
     expect(() => store.tiles.read(0, 5, 1)).toThrow(/missing/);
     expect(() => store.tiles.write(0, 5, leaves(5, 1))).toThrow(/missing/);
@@ -198,7 +198,7 @@ it('has an epoch to export though a unit has yet to sign what the newest checkpo
   for (const store of [epochs, unit]) store.close();
 });
 
-it('finds the seals around a time: what was booked at that of a seal comes behind it', () => {
+it("finds the seals around a time: a booking at a seal's time follows the seal", () => {
   const store = open(newFile());
   store.addSeal({ ...sealState(1, 7, []), timestamp: 100n }, 0);
   store.addSeal({ ...sealState(2, 14, []), timestamp: 200n }, 0);

@@ -56,7 +56,7 @@ function newServer(zone: string, secret = secretFile, signedSizes = '') {
 }
 
 describe('a notary', () => {
-  it('signs with another server, and keeps what is too early for it until it is that far', async () => {
+  it('signs with another server, and holds early checkpoints until it has caught up', async () => {
     const [one, two] = [newServer('hz1'), newServer('hz2')];
     one.grow(5);
     two.grow(5);
@@ -82,7 +82,7 @@ describe('a notary', () => {
     expect(late.notary.checkpoint(1)).toBe(notes[1]);
   });
 
-  it('signs no root that it does not come to, and says so once', async () => {
+  it('signs no root that differs from its own, and logs that once', async () => {
     const [one, two] = [newServer('hz1'), newServer('hz2')];
     one.grow(3);
     two.grow(3, 'other');

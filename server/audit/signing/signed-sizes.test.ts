@@ -49,7 +49,7 @@ function afterPowerCut(): number {
 
 const HEADS = [{ log: 1, size: 7 }];
 
-it('a size whose sync failed is written anew before anything is signed', () => {
+it('a size whose sync failed is written again before anything is signed', () => {
   const sizes = new SignedSizes(file, 2);
   disk.failing = true;
   expect(() => sizes.raise(HEADS)).toThrow('EIO');
@@ -59,7 +59,7 @@ it('a size whose sync failed is written anew before anything is signed', () => {
   expect(afterPowerCut()).toBe(7);
 });
 
-it('so it is by the next process, which reads back what the disk may lack', () => {
+it('the next process rewrites the sizes, because what it reads may not be on disk', () => {
   const sizes = new SignedSizes(file, 2);
   disk.failing = true;
   expect(() => sizes.raise(HEADS)).toThrow('EIO');

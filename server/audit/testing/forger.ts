@@ -21,7 +21,7 @@ import type { Files } from './tampering.ts';
 
 export const ENTRY_BYTES = 176;
 export const NOTE_ROW_BYTES = 8 + ENTRY_BYTES;
-/** The second line is that of a key rotation. */
+/** The test secret file. Its second line is for a key rotation. */
 export const SECRET = `${'5'.repeat(64)}\n${'6'.repeat(64)}`;
 
 const keys = new AuditKeys(`${SECRET}\n`, 'test');
@@ -45,7 +45,10 @@ export function entryIn(proof: Buffer): Buffer {
   return Buffer.from(/^extra (.*)$/m.exec(proof.toString())![1]!, 'base64');
 }
 
-/** Any entries as log `number`, which is 0 for the epochs, under a checkpoint that the policy accepts. */
+/**
+ * A log of arbitrary entries, under a checkpoint that the policy accepts. `number` is the unit, or
+ * 0 for the log of epochs.
+ */
 export class ForgedLog {
   readonly entries: readonly Buffer[];
   readonly hashes = new MemoryHashes();
@@ -64,7 +67,7 @@ export class ForgedLog {
     return { size, root: rootAt(this.hashes, size) };
   }
 
-  /** Gives 0 for an entry that the log lacks, whose proof then fails. */
+  /** Returns an entry's leaf index, or 0 if it is not in the log, so that its proof fails. */
   leafOf(entry: Buffer): number {
     return Math.max(
       0,
@@ -82,7 +85,7 @@ export class ForgedLog {
     );
   }
 
-  /** Gives the checkpoint, and the proofs from these sizes, by the names of their files. */
+  /** Returns the checkpoint and the consistency proofs from these sizes, by file name. */
   files(sizes: readonly number[]): [string, string][] {
     const { length } = this.entries;
     const proofs = sizes
@@ -95,13 +98,19 @@ export class ForgedLog {
   }
 }
 
-/** What the bank claims at one time. Nothing makes the heads of the epochs fit the logs, or each other. */
+/**
+ * The logs that a dishonest bank presents at one time. The epochs' heads need not match the units'
+ * logs, or each other.
+ */
 export interface Claimed {
   readonly units: readonly ForgedLog[];
   readonly epochs: readonly (readonly TreeHead[])[];
 }
 
-/** Gives `content` with the checkpoints and proofs of `claimed`. The manifest has yet to be signed again. */
+/**
+ * Returns the bundle `content` with its checkpoints and proofs replaced by those of the forged
+ * logs. The manifest must be signed again.
+ */
 export function forge(content: Files, { units, epochs }: Claimed, generation = 0): Files {
   const files = new Map([...content].filter(([path]) => !/^epochs|consistency-/.test(path)));
   const put = (path: string, bytes: string | Buffer) => files.set(path, Buffer.from(bytes));

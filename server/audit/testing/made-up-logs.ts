@@ -53,7 +53,7 @@ import { MadeUpNotes } from './made-up-notes.ts';
 // against each other.
 
 const CLUSTER = 'c0ffee';
-/** SQLite calls a database without a file by this name. */
+/** SQLite's file name for an in-memory database. */
 const IN_MEMORY = ':memory:';
 const { body } = AuditRecordWord;
 const hasher = new Hasher();
@@ -67,15 +67,15 @@ export interface MadeUpTransfer {
   readonly flags?: number;
   readonly leg?: number;
   readonly otherUnit?: number;
-  /** The number of the clearing account that the leg uses, counted from 0. */
+  /** Index of the clearing account that the row uses, counted from 0. */
   readonly clearing?: number;
   readonly kind?: number;
   readonly pendingId?: bigint;
-  /** The default is the time of the record. */
+  /** The transfer's timestamp. Defaults to the time of the record. */
   readonly timestamp?: bigint;
   /**
-   * The change of both accounts' balances. It is written down here, so that tests compare it with
-   * the computed one.
+   * The expected change of both accounts' balances, stated explicitly so that tests can compare it
+   * with the computed one.
    */
   readonly moves: readonly [pending: bigint, posted: bigint];
 }
@@ -84,7 +84,7 @@ interface Sums {
   readonly ledger: number;
   readonly codeAndUnit: number;
   accounts: number;
-  /** The sums are debits pending, debits posted, credits pending and credits posted. */
+  /** Debits pending, debits posted, credits pending and credits posted. */
   readonly sums: [bigint, bigint, bigint, bigint];
 }
 
@@ -92,7 +92,7 @@ interface Sums {
 export type UnitBooks = BooksSource &
   Pick<LoggedUnit, 'unit' | 'rowOf' | 'handleOf' | 'requestedAt' | 'transfersAfter' | 'notes'>;
 
-/** Gives records of one unit as its books would. */
+/** Hand-written audit records of one unit, served as its books would serve them. */
 export class MadeUpUnit implements UnitBooks {
   readonly records: Uint32Array[] = [];
   readonly contents = new Map<number, Uint32Array>();
@@ -104,10 +104,12 @@ export class MadeUpUnit implements UnitBooks {
   #epoch = 0;
   #clock = 1_000n;
   #base: HorizonBase | null = null;
-  /** The books have the records from this one on. */
+  /** Index of the first record that is not archived. */
   #first = 0;
 
-  /** The unit has taken up these `rules`, one after the other, before it got its slots. */
+  /**
+   * `rules` lists the rule versions that the unit adopted, in order, before it got its slot map.
+   */
   constructor(unit: number, slots: Uint16Array, rules: readonly number[] = []) {
     this.#unit = unit;
     for (const version of rules) this.#add(RECORD_KIND.rules)[body] = version;
@@ -163,7 +165,9 @@ export class MadeUpUnit implements UnitBooks {
     credit.sums[3] += posted;
   }
 
-  /** `content` is a `Note` of ledger.proto. The nonce differs for each note. */
+  /**
+   * Adds a transfer note. `content` is a `Note` of ledger.proto. The nonce differs for each note.
+   */
   note(id: bigint, timestamp: bigint, content: Uint8Array, valueDay = 0): void {
     const note = packNote(content, valueDay, this.records.length);
     note.set(keyOf(id, timestamp));
@@ -177,7 +181,7 @@ export class MadeUpUnit implements UnitBooks {
     this.notes.erase(erasure, this.records.length);
   }
 
-  /** The record has the generation 1, but no key. */
+  /** Adds a key rotation record for generation 1, without a key. */
   rotateKeys(): void {
     this.#add(RECORD_KIND.keys)[body] = 1;
   }
@@ -186,7 +190,7 @@ export class MadeUpUnit implements UnitBooks {
     this.#clock += BigInt(days) * 86_400_000_000_000n;
   }
 
-  /** `opened` and `decided` are rows of crossings that are not finished. */
+  /** Adds an epoch seal. `opened` and `decided` are the rows of unfinished cross-unit transfers. */
   seal(
     epoch: number,
     opened: readonly Uint32Array[] = [],
@@ -230,7 +234,7 @@ export class MadeUpUnit implements UnitBooks {
     this.#epoch = epoch;
   }
 
-  /** The cursor's event is the number of records before it. */
+  /** Returns the next records. The cursor's `event` is the number of records before it. */
   read({ event }: AuditCursor, limit: number): AuditBatch {
     if (event < this.#first) throw new EvenkeelError('archived', `before record ${this.#first}`);
     const taken = this.records.slice(event, event + limit);
@@ -247,7 +251,9 @@ export class MadeUpUnit implements UnitBooks {
     return this.#base;
   }
 
-  /** Makes a base at a seal of this log of the unit. Ids from 2^80 up to 2^81 are retired. */
+  /**
+   * Archives the unit's records up to the seal of `epoch`. Ids from 2^80 up to 2^81 are retired.
+   */
   archive({ store, saltKey }: Pick<LoggedUnit, 'store' | 'saltKey'>, epoch: number): void {
     const { leaf, cursor, timestamp: time, epoch: sealEpoch } = store.sealOf(epoch)!;
     const ids = { idsFromMs: 1, idsToMs: 2, rules: [] };
@@ -310,7 +316,7 @@ export interface MadeUpOptions {
   /** The names of the zones that cosign. */
   readonly cosigners?: readonly string[];
   readonly secret?: string;
-  /** The log of epochs describes epoch 1 by these logs instead. */
+  /** Other logs whose heads go into the entry of epoch 1, in place of the real ones. */
   readonly firstEpochOf?: ExportedLogs;
   readonly storeVersion?: StoreVersion;
 }
@@ -383,7 +389,7 @@ export function madeUpLogs(
   };
 }
 
-/** A cut also needs the crossings that each unit's machine keeps, from unit 1 on. */
+/** Adds each unit's cross-unit transfer state, from unit 1 on, which a backup needs. */
 export function withCrossings(
   logs: ExportedLogs,
   crossings: readonly ReadonlyMap<number, CrossingRows>[],
@@ -391,7 +397,7 @@ export function withCrossings(
   return { ...logs, ask: askAtHand(logs.units, (unit, epoch) => crossings[unit - 1]!.get(epoch)) };
 }
 
-/** Two of three zones must sign. */
+/** Returns an auditor's policy that requires cosignatures from 2 of 3 zones. */
 export function madeUpPolicy(keys: AuditKeys, units: number): string {
   const origins = Array.from({ length: units + 1 }, (_, log) => originOf(CLUSTER, log));
   const logs = [...origins, `evenkeel/${CLUSTER}/bundle`].map(
@@ -408,13 +414,13 @@ export function cosignerKey(name: string) {
   return signerKey(`evenkeel/${CLUSTER}/${name}`, KEY_TYPE.cosignature, sha256(Buffer.from(name)));
 }
 
-/** `clearing` is the number of the clearing account, counted from 0. */
+/** Returns the id of a clearing account. `clearing` is its index, counted from 0. */
 export function clearingId(ledger: number, otherUnit: number, clearing = 0): bigint {
   const number = BigInt(clearing + 1);
   return 2n ** 128n - 2n ** 64n + ((BigInt(ledger) << 32n) | (BigInt(otherUnit) << 16n) | number);
 }
 
-/** Makes the row of an unfinished crossing in its home unit. */
+/** Builds the row of an unfinished cross-unit transfer in its originating (home) unit. */
 export function openRow(transfer: MadeUpTransfer, farUnit: number, sequence: number): Uint32Array {
   const row = new Uint32Array(OPEN_ROW_WORDS);
   row[OpenRowWord.farUnit] = farUnit;
@@ -423,7 +429,9 @@ export function openRow(transfer: MadeUpTransfer, farUnit: number, sequence: num
   return row;
 }
 
-/** Makes the row of a crossing in its far unit, which has booked it. */
+/**
+ * Builds the decision row of a cross-unit transfer in the deciding (far) unit, which has booked it.
+ */
 export function decidedRow(homeUnit: number, sequence: number): Uint32Array {
   const row = new Uint32Array(DECISION_ROW_WORDS);
   row[DecisionRowWord.homeUnit] = homeUnit;
@@ -431,7 +439,7 @@ export function decidedRow(homeUnit: number, sequence: number): Uint32Array {
   return row;
 }
 
-/** Gives these accounts to unit 2, and all others to unit 1. */
+/** Returns a slot map that assigns these accounts to unit 2, and all others to unit 1. */
 export function slotsOf(...ofSecond: readonly bigint[]): Uint16Array {
   const slots = new Uint16Array(SLOT_COUNT).fill(1);
   for (const account of ofSecond) slots[slotOf(u128(account), 0)] = 2;

@@ -4,7 +4,7 @@ import { ERASURE_REASON_WORD, NoteWord, noteKey } from '../../../ledger/note.ts'
 import { NOTE_KEY_WORDS } from '../../core/books/notes.ts';
 import type { UnitNotes } from '../log/entries.ts';
 
-/** Gives the notes of one unit as its books would. */
+/** Hand-written transfer notes of one unit, served as its books would serve them. */
 export class MadeUpNotes implements UnitNotes {
   readonly #notes = new Map<string, Uint32Array>();
   readonly #erasures: Uint32Array[] = [];
@@ -29,7 +29,9 @@ export class MadeUpNotes implements UnitNotes {
     );
   }
 
-  /** Exports ask for one note at a time. */
+  /**
+   * Returns the transfer note in a range of sequence numbers. Exports request one note at a time.
+   */
   notesBetween(after: number, through: number): Uint32Array {
     const isIn = (note: Uint32Array) =>
       note[NoteWord.sequence]! > after && note[NoteWord.sequence]! <= through;

@@ -15,7 +15,8 @@ const P = TransferFlag;
 const CROSSING: MadeUpTransfer = { id: 50n, debit: 1n, credit: 9n, amount: 30n, moves: [0n, 0n] };
 
 /**
- * Makes two units with all kinds of postings, sealed twice. One crossing is under way at each seal.
+ * Builds 2 units with all kinds of postings, sealed twice. One cross-unit transfer is in flight at
+ * each seal.
  */
 export function smallBank(): [MadeUpUnit, MadeUpUnit] {
   const slots = slotsOf(8n, 9n);
@@ -66,7 +67,7 @@ export function smallBank(): [MadeUpUnit, MadeUpUnit] {
   return [home, far];
 }
 
-/** Gives all files of a bundle by path. */
+/** Exports an audit bundle, and returns its files by path. */
 export function filesOf(logs: ExportedLogs, request: Partial<BundleRequest>): Map<string, Buffer> {
   const files = new Map<string, Buffer>();
   const whole = { scope: { kind: 'all' }, from: null, to: null, since: [], ...request } as const;

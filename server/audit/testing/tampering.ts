@@ -6,13 +6,13 @@ import { inMemory } from './small-bank.ts';
 /** The files of a bundle by path. */
 export type Files = ReadonlyMap<string, Buffer>;
 
-/** Gives the first reason why a bundle fails, or its verdict. */
+/** Verifies an audit bundle, and returns the first failure's code, or else the verdict. */
 export async function outcomeOf(files: Files, options: VerifyOptions): Promise<string> {
   const { verdict, claims } = await verifyBundle(inMemory(files), options);
   return claims.find(({ holds }) => !holds)?.code ?? verdict;
 }
 
-/** Signs a new manifest, as an operator can who has the bundle's key. */
+/** Signs a new manifest, as an operator with the bundle's key could. */
 export function signedAgain(files: Files, { keyOf }: ExportedLogs): Files {
   const manifest = new Manifest();
   for (const [path, bytes] of files) if (path !== 'MANIFEST') manifest.add({ path, bytes });

@@ -19,13 +19,13 @@ const ACCOUNTS = [
 export interface Payment {
   readonly id: bigint;
   readonly epoch: number;
-  /** Counted from 0. */
+  /** The unit's index, counted from 0. */
   readonly unit: number;
   readonly debit: bigint;
   readonly credit: bigint;
   readonly amount: bigint;
   readonly text: string | null;
-  /** The note is erased in this epoch, if there is one. */
+  /** The epoch in which the transfer's note, if it has one, is erased. */
   readonly erasedIn: number;
 }
 
@@ -45,18 +45,21 @@ export class History {
     this.#archived = madeUpLogs(books, EPOCHS, { secret: SECRET });
   }
 
-  /** Gives the entry of a unit's seal. */
+  /** Returns the log entry of a unit's seal of `epoch`. */
   seal(unit: number, epoch: number): Buffer {
     return this.entries[unit]![this.logs.units[unit]!.store.sealOf(epoch)!.leaf]!;
   }
 
-  /** Gives the checkpoint of so many epochs, which the store may not have kept. */
+  /** Returns the checkpoint of the first `size` epochs, which the store may not have kept. */
   checkpoint(size: number): string {
     const entries = Array.from({ length: size }, (_, i) => Buffer.from(entryOf(this.logs, i + 1)));
     return new ForgedLog(0, entries).checkpoint;
   }
 
-  /** Gives the honest bundle, or null if this history has no answer. `isUpgrading` gives the form of release 0.4.0. */
+  /**
+   * Returns the honest audit bundle, or null if this history can't serve the request. With
+   * `isUpgrading` it has the format of release 0.4.0.
+   */
   bundle(
     request: Partial<BundleRequest>,
     { older = 0, isArchived = false, isUpgrading = false } = {},
@@ -85,7 +88,7 @@ export class History {
 export interface Fork {
   readonly histories: readonly [History, History];
   readonly payments: readonly Payment[];
-  /** The second history has changed, left out or repeated this one. */
+  /** The payment that the second history has changed, omitted or repeated. */
   readonly disputed: Payment;
 }
 
