@@ -3,8 +3,7 @@ import { invariant } from '../invariant.ts';
 import { emptyRoot, nodeHash, rootOfAll } from './hash.ts';
 import { type HashStore, TILE_HASHES } from './hash-store.ts';
 
-// RFC 6962 Merkle trees over stored hashes. Names in square brackets are from its section 2.1.
-// Sizes and indices go up to 2^53.
+// RFC 6962 Merkle trees over stored hashes. Sizes and indices go up to 2^53.
 
 export interface TreeHead {
   readonly size: number;
