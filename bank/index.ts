@@ -51,9 +51,9 @@ export {
   IMPORT_BATCH,
   type ImportPlan,
   LoanImport,
-  type RunningLoan,
 } from './instalments/import.ts';
 export { type NewInstalmentLoan, openInstalmentLoan } from './instalments/open.ts';
+export type { RunningLoan } from './instalments/running-loan.ts';
 export { type LoanSchedule, readSchedule } from './instalments/schedule.ts';
 export type { NewTerms, Undoing } from './instalments/servicing.ts';
 export { type Chart, type ChartCode, type CodeClass, chartOf } from './institution/chart.ts';

@@ -46,7 +46,7 @@ async function ofInstalments(loans: readonly Loan[], present: Present): Promise<
   const ids = loans.map((loan) => loan.account('principal'));
   const principals: Account[] = await loans[0]!.institution.client.lookupAccounts(ids);
   return (await completed(newest, principals.map(debitBalance))).map((history) => {
-    const { unpaidSince, due } = replay(history, present, history.steps, today).course;
+    const { unpaidSince, due } = replay(history, present, history.events, today).amortization;
     return { days: today - (unpaidSince ?? today), amount: due };
   });
 }

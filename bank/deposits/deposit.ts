@@ -11,8 +11,8 @@ import { hasIdEnd, IdEnd, numberedId, siblingId } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
-import type { DepositContract } from '../interest/deposit-interest.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
+import type { DepositContract } from '../interest/deposit-term.ts';
 import { RENEWALS } from '../interest/deposit-term.ts';
 import { RATE_MAX } from '../interest/terms.ts';
 

@@ -7,6 +7,7 @@ import {
   TransferFlag,
   voidOf,
 } from '../../client/index.ts';
+import { max, min } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { derivedId, type Once } from '../basics/derived-id.ts';
@@ -22,7 +23,6 @@ import { termOn } from '../interest/deposit-term.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { type Charged, userDataOf } from '../loans/charged.ts';
 import { balanceOf } from '../loans/uncharged.ts';
-import { max, min } from '../schedule/size.ts';
 import type { Deposit } from './deposit.ts';
 import { amountOfTerm, balanceOn, type Reading } from './reading.ts';
 

@@ -5,7 +5,7 @@ import { DEBTS, EARLY, ROUNDINGS, withBackdated } from '../interest/terms.ts';
 import type { UserData } from '../loans/contract.ts';
 import type { Loan } from '../loans/loan.ts';
 import { type Agreement, METHODS, type Rate } from '../schedule/agreement.ts';
-import type { Step } from './steps.ts';
+import type { LoanEvent } from './steps.ts';
 
 /**
  * What the daily total does not need of an agreement is in `userData64` of the account for undrawn
@@ -72,9 +72,9 @@ export function agreementOf({ contract }: Loan, { userData64, userData128 }: Use
 export function ratesOf(
   { contract }: Loan,
   present: Pick<Present, 'terms' | 'backdated'>,
-  steps: readonly Step[],
+  events: readonly LoanEvent[],
 ): Rate[] {
-  const repriced = Number(steps.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
+  const repriced = Number(events.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
   // The days before an import were another system's.
   const first = contract.isImported ? contract.firstDay : 0;
   const backdated = present.backdated
@@ -84,7 +84,7 @@ export function ratesOf(
   const terms = withBackdated(present.terms, backdated, contract.product);
   const oldest = present.terms.find(({ product }) => product === contract.product)!;
   if (contract.isImported && oldest.rate !== terms[0]!.rate) terms.unshift({ ...oldest, from: 0 });
-  const changes = steps.flatMap(({ change }) =>
+  const changes = events.flatMap(({ change }) =>
     change && (change.rate ?? change.margin) !== undefined ? change : [],
   );
   const days = [0, ...terms.slice(1).map(({ from }) => from), ...changes.map(({ day }) => day)];

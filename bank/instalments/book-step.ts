@@ -1,20 +1,13 @@
-import { isDeepStrictEqual } from 'node:util';
-import { formatId, type NewTransfer } from '../../client/index.ts';
+import assert from 'node:assert/strict';
+import type { NewTransfer } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
-import {
-  asAmended,
-  enterVersion3,
-  needVersion2,
-  needVersion3,
-  reviseSchedules,
-  termsNeedAmendment,
-} from '../institution/version.ts';
+import { asAmended } from '../institution/version.ts';
 import { claimIn, createMemoAccounts, writtenOff } from '../loans/claim.ts';
 import { withinFunds } from '../loans/funds.ts';
-import { isWithinLimits, type Loan, unreservedOf } from '../loans/loan.ts';
+import { isWithinLimits, type Loan, nameOf, unreservedOf } from '../loans/loan.ts';
 import {
   type BookedOrder,
   bookedBefore,
@@ -24,178 +17,139 @@ import {
   type Receipt,
   withNote,
 } from '../loans/order.ts';
-import { readRecent } from '../loans/recent.ts';
-import { nextVersion, sendAsVersion, untilBooked } from '../loans/version.ts';
+import { READ_AGAIN, sendAsVersion, untilBooked } from '../loans/version.ts';
 import type { Amortization } from '../schedule/amortization.ts';
-import { pricingOf } from './accruals.ts';
 import { readHistory } from './history.ts';
+import { accountIn, eventsWith, isCurrent, type LoanState, readLoan } from './loan-state.ts';
+import { nonZero } from './postings.ts';
+import { type NeededVersions, switchRules } from './rule-switch.ts';
 import { type LoanSchedule, scheduleFrom } from './schedule.ts';
-import { courseAfter, type Reading, settle, stepsAfter } from './settle.ts';
-import { type NewStep, payoutIn } from './steps.ts';
+import { type Settlement, settle } from './settle.ts';
+import { type NewLoanEvent, payoutIn } from './steps.ts';
 import { uncollectedOf } from './timely.ts';
 
-/** An order on an instalment loan. */
-export interface StepOrder {
-  /** Messages call the order so. */
+/** A command on an instalment loan, such as a repayment or a waiver, described for `bookStep`. */
+export interface StepOrder extends NeededVersions {
+  /** The order's name in error messages, such as "the repayment". */
   readonly what: string;
+  /** The idempotency record: the chain's first transfer, which has the caller's id. */
   readonly head: NewTransfer;
   readonly note: OrderNote | undefined;
-  /** The order may come this long after a midnight that is not closed. Without this, at any time. */
+  /** How long after midnight the order is accepted while the ended day is not closed. Undefined: no limit. */
   readonly graceMs?: number;
-  /** A loan that is written off takes only such orders. */
+  /** True if the order is also accepted on a loan that is written off. */
   readonly mayFollowWriteOff?: boolean;
-  /** Programs of release 0.3.0 would overlook the order. */
-  readonly needsVersion2?: boolean;
-  /** So would those of release 0.4.0. */
-  readonly needsVersion3?: boolean;
-  /** The order pays with money that the day's work would have collected as on time. */
+  /** True if money that arrived by a due day, and is not collected yet, counts as paid on that day. */
   readonly takesTimely?: boolean;
-  /** The course stands at today. */
-  readonly decide: (reading: Reading, course: Amortization) => NewStep | BankError;
-  /** Gives the order's own transfers, which come before those that settle the loan, and after them. */
-  readonly before?: (reading: Reading) => NewTransfer[];
-  readonly after?: (reading: Reading, step: NewStep) => NewTransfer[];
+  /** Returns the loan event to book, or a refusal. `amortization` is the loan as of today. */
+  readonly decide: (state: LoanState, amortization: Amortization) => NewLoanEvent | BankError;
+  /** Returns the order's own transfers that precede those which `settle` computes. */
+  readonly before?: (state: LoanState) => NewTransfer[];
+  /** Returns the order's own transfers that follow those which `settle` computes. */
+  readonly after?: (state: LoanState, event: NewLoanEvent) => NewTransfer[];
 }
 
-/** Reads all that a step rests on, in three calls. */
-export async function readLoan(loan: Loan): Promise<Reading> {
-  // The open day is read second, so that it is no earlier than that of any step.
-  const history = await readHistory(loan);
-  const present = await loan.institution.present();
-  const recent = await readRecent(loan, history.version, present.today);
-  const pricing = await pricingOf(loan, history.accruals, present.today);
-  return { ...present, history, uncharged: recent, pricing, accounts: recent.accounts };
-}
-
-async function readFor(loan: Loan, { takesTimely }: StepOrder): Promise<Reading> {
-  const reading = await readLoan(loan);
-  return takesTimely ? { ...reading, timely: await uncollectedOf(reading) } : reading;
-}
-
-/** True if no step has come since the reading, whose parts are then of one state. */
-export async function isCurrent({ history: { loan, version } }: Reading): Promise<boolean> {
-  return (await nextVersion(loan)).number === version.number;
-}
-
+/**
+ * Books an order on an instalment loan as one atomic chain, with optimistic concurrency: it reads,
+ * computes and sends, and starts again if what it read is out of date. Idempotent by the order's id.
+ */
 export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Receipt> {
   const { what, head, note } = order;
-  const { institution } = loan;
-  const again = async (): Promise<BookedOrder & Receipt> => {
-    const booked = await bookedBefore(loan, head, note);
-    const step = (await readHistory(loan)).steps.find(({ id }) => id === head.id);
-    return {
-      ...booked,
-      day: step?.day ?? (await dayOfBooking(institution, loan.unit, booked.timestamp)),
-    };
-  };
   return untilBooked(what, async () => {
-    const reading = await readFor(loan, order);
-    const chain = chainOf(reading, order);
-    if (chain instanceof BankError) {
-      if (await isIdBooked(loan, head)) return again();
-      if (await isCurrent(reading)) throw chain;
-      return null;
-    }
-    if (order.needsVersion3 && !Number.isFinite(reading.amendedOn)) {
-      await needVersion3(institution);
-      return null;
-    }
-    if (order.needsVersion2 && institution.version < 2) {
-      await needVersion2(institution);
-      return null;
-    }
-    if (needsRevision(reading, chain.step)) {
-      await reviseSchedules(institution);
-      return null;
-    }
-    if (needsAmendment(reading, chain.step) && (await enterVersion3(institution))) return null;
-    await createMemoAccounts(loan, chain.transfers, reading.accounts);
-    const transfers = withNote(loan, chain.transfers, note, chain.step.day);
-    const { version } = reading.history;
-    const results = await sendAsVersion(loan, version, transfers, chain.mark);
-    if (results === null) return null;
+    const state = await readFor(loan, order);
+    const chain = chainOf(state, order);
+    if (chain instanceof BankError)
+      return (await isIdBooked(loan, head)) ? earlierBooking(loan, order) : refuse(state, chain);
+    if (await switchRules(state, order, chain.event)) return READ_AGAIN;
+    const { day } = chain.event;
+    await createMemoAccounts(loan, chain.transfers, state.accounts);
+    const transfers = withNote(loan, chain.transfers, note, day);
+    assert(transfers[0]!.id === head.id, "the order's id leads its chain");
+    const results = await sendAsVersion(loan, state.history.version, transfers, chain.record);
+    if (results === READ_AGAIN) return READ_AGAIN;
     const { status, timestamp } = results[0]!;
-    if (isTaken(status)) return again();
-    const isBooked = isWithinLimits(what, head.id, results);
-    return isBooked ? { isNew: true, timestamp, transfers, day: chain.step.day } : null;
+    if (isTaken(status)) return earlierBooking(loan, order);
+    // A chain exceeds a limit only if a balance has changed since it was read.
+    if (!isWithinLimits(what, head.id, results)) return READ_AGAIN;
+    return { isNew: true, timestamp, transfers, day };
   });
 }
 
-/** Gives the schedule that the loan would have after the order, or throws the order's refusal. Nothing is booked. */
+/** Returns the schedule that the loan would have after the order, or throws its refusal. Books nothing. */
 export function previewStep(loan: Loan, order: StepOrder): Promise<LoanSchedule> {
   return untilBooked(order.what, async () => {
     const read = await asAmended(loan.institution, await readFor(loan, order));
-    const reading = { ...read, revisedOn: Math.min(read.revisedOn, read.today) };
-    const chain = chainOf(reading, order);
-    if (!(chain instanceof BankError)) {
-      const history = { ...reading.history, steps: stepsAfter(reading, chain.step) };
-      const steps = stepsAfter({ ...reading, history }, repricingOf(reading));
-      return scheduleFrom({ ...history, steps }, reading);
-    }
-    if (await isCurrent(reading)) throw chain;
-    return null;
+    // Booking the order would switch to rules version 2 today, if that mattered.
+    const state = { ...read, rulesV2From: Math.min(read.rulesV2From, read.today) };
+    const chain = chainOf(state, order);
+    if (chain instanceof BankError) return refuse(state, chain);
+    const history = { ...state.history, events: eventsWith(state, chain.event) };
+    const events = eventsWith({ ...state, history }, repricingOf(state));
+    return scheduleFrom({ ...history, events }, state);
   });
 }
 
-/** This step gives a loan all backdated rates that there are. */
-export function repricingOf({ today, backdated }: Reading): NewStep {
+/** Returns the loan event that applies all of the institution's backdated rates to a loan. */
+export function repricingOf({ today, backdated }: LoanState): NewLoanEvent {
   return { kind: 'repricing', day: today, amount: BigInt(backdated.length) };
 }
 
-/** True if the books have the former rules, and the revised ones give another schedule after the step. */
-function needsRevision(reading: Reading, step: NewStep): boolean {
-  if (Number.isFinite(reading.revisedOn)) return false;
-  const revised = courseAfter({ ...reading, revisedOn: reading.today }, step);
-  return !isDeepStrictEqual(revised.finish(), courseAfter(reading, step).finish());
+async function readFor(loan: Loan, { takesTimely }: StepOrder): Promise<LoanState> {
+  const state = await readLoan(loan);
+  return takesTimely ? { ...state, timely: await uncollectedOf(state) } : state;
 }
 
-/** True if the books lack version 3, and its rules matter to the loan after the step. */
-function needsAmendment(reading: Reading, step: NewStep): boolean {
-  if (Number.isFinite(reading.amendedOn)) return false;
-  if (step.kind === 'waiver of fees' || step.shares || termsNeedAmendment(reading)) return true;
-  if (stepsAfter(reading, step).every(({ change }) => change === undefined)) return false;
-  const amended = courseAfter({ ...reading, amendedOn: reading.today }, step);
-  return !isDeepStrictEqual(amended.finish(), courseAfter(reading, step).finish());
+/** Throws the refusal, unless the loan has changed since `state` was read and the refusal may be wrong. */
+async function refuse(state: LoanState, refusal: BankError): Promise<typeof READ_AGAIN> {
+  if (await isCurrent(state)) throw refusal;
+  return READ_AGAIN;
 }
 
-function chainOf(
-  reading: Reading,
-  { what, head, graceMs, mayFollowWriteOff, decide, before, after }: StepOrder,
-): { mark: NewTransfer; transfers: NewTransfer[]; step: NewStep } | BankError {
-  const {
-    history: { loan, steps },
-    accounts,
-    today,
-  } = reading;
-  if (loan.contract.isImported && payoutIn(steps) === undefined)
+/** Returns the result of an order that an earlier call has booked under the same id. */
+async function earlierBooking(loan: Loan, { head, note }: StepOrder) {
+  const booked = await bookedBefore(loan, head, note);
+  const event = (await readHistory(loan)).events.find(({ id }) => id === head.id);
+  const day = event?.day ?? (await dayOfBooking(loan.institution, loan.unit, booked.timestamp));
+  return { ...booked, day };
+}
+
+/** Computes the order's event and its transfers, beginning with the idempotency record, or its refusal. */
+function chainOf(state: LoanState, order: StepOrder): Settlement | BankError {
+  const { what, head, graceMs, mayFollowWriteOff, decide, before, after } = order;
+  const { loan, events } = state.history;
+  if (loan.contract.isImported && payoutIn(events) === undefined)
     return new BankError(
       'loan_unknown',
-      `loan: the import of loan ${loan.number} of borrower ${formatId(loan.party)} broke off; repeat 'evenkeel loan import'`,
+      `loan: the import of ${nameOf(loan)} broke off; repeat 'evenkeel loan import'`,
     );
-  if (!mayFollowWriteOff && claimIn(loan, accounts) !== null) return writtenOff(loan, what);
-  const stale = graceMs === undefined ? null : staleDay(loan.institution, today, what, graceMs);
-  const settled = stale ?? settle(reading, (course) => decide(reading, course))!;
+  if (!mayFollowWriteOff && claimIn(loan, state.accounts) !== null) return writtenOff(loan, what);
+  const stale =
+    graceMs === undefined ? null : staleDay(loan.institution, state.today, what, graceMs);
+  const settled = stale ?? settle(state, (amortization) => decide(state, amortization))!;
   if (settled instanceof BankError) return settled;
-  const { step, mark } = settled;
+  const { event } = settled;
   const isShare = ({ code }: NewTransfer) => code === TransferCode.feeShare;
-  const members = [
-    // These are found by their place behind the mark.
+  const current = loan.account('current');
+  // On the borrower's statement, a transfer shows its order's id and the value date.
+  const labelled = (one: NewTransfer) =>
+    [one.debitAccountId, one.creditAccountId].includes(current)
+      ? { ...one, userData128: head.id, userData32: event.day }
+      : one;
+  const linked = [
+    // Readers find these by their position right after the version record.
     ...settled.transfers.filter(isShare),
-    ...(before?.(reading) ?? []),
+    ...(before?.(state) ?? []),
     ...settled.transfers.filter((one) => !isShare(one)),
-    ...(after?.(reading, step) ?? []),
+    ...(after?.(state, event) ?? []),
   ];
-  const current = accounts.find(({ id }) => id === loan.account('current'))!;
-  const isSeen = (one: NewTransfer) =>
-    [one.debitAccountId, one.creditAccountId].includes(current.id);
-  const transfers = [
-    head,
-    ...members.map((one) =>
-      isSeen(one) ? { ...one, userData128: head.id, userData32: step.day } : one,
-    ),
-  ];
-  const moving = transfers.filter(({ amount }) => amount > 0n);
-  const funded =
-    blockOn(what, moving, accounts) ?? withinFunds(loan, -unreservedOf(current), transfers);
-  return funded instanceof BankError ? funded : { mark, transfers: funded, step };
+  return funded(what, state, { ...settled, transfers: [head, ...linked.map(labelled)] });
+}
+
+/** Returns the settlement if no account block (freeze) stops it and the current account can pay it, or a refusal. */
+export function funded(what: string, state: LoanState, settled: Settlement) {
+  const funds = -unreservedOf(accountIn(state, 'current')!);
+  const transfers =
+    blockOn(what, nonZero(settled.transfers), state.accounts) ??
+    withinFunds(state.history.loan, funds, settled.transfers);
+  return transfers instanceof BankError ? transfers : { ...settled, transfers };
 }

@@ -4,7 +4,7 @@ import { formatRate } from '../interest/rate.ts';
 import type { Loan } from '../loans/loan.ts';
 import { type Change, describeChange } from '../schedule/change.ts';
 import type { History } from './history.ts';
-import { type Step, standingIn } from './steps.ts';
+import { eventsInForce, type LoanEvent } from './steps.ts';
 
 /** Something that the lender has done to an instalment loan. */
 export interface LoanChange {
@@ -31,7 +31,7 @@ export interface LoanChange {
   readonly isUndone: boolean;
 }
 
-const KINDS: Partial<Record<Step['kind'], readonly [LoanChange['kind'], string]>> = {
+const KINDS: Partial<Record<LoanEvent['kind'], readonly [LoanChange['kind'], string]>> = {
   'waiver of fees': ['waiver', 'fees waived'],
   'waiver of interest': ['waiver', 'interest waived'],
   refund: ['refund', 'fees refunded'],
@@ -41,11 +41,11 @@ const KINDS: Partial<Record<Step['kind'], readonly [LoanChange['kind'], string]>
 };
 
 /** These have no reasons yet. */
-export function changesIn({ loan, steps }: History, { backdated }: Present): LoanChange[] {
-  const standing = new Set(standingIn(steps));
+export function changesIn({ loan, events }: History, { backdated }: Present): LoanChange[] {
+  const inForce = new Set(eventsInForce(events));
   let repriced = 0;
-  return steps.flatMap((step): LoanChange | LoanChange[] => {
-    const { id, day, bookedOn, change } = step;
+  return events.flatMap((event): LoanChange | LoanChange[] => {
+    const { id, day, bookedOn, change } = event;
     const shared = {
       id,
       day,
@@ -53,13 +53,13 @@ export function changesIn({ loan, steps }: History, { backdated }: Present): Loa
       amount: null,
       terms: null,
       reason: null,
-      isUndone: !standing.has(step),
+      isUndone: !inForce.has(event),
     };
     if (change !== undefined)
       return { ...shared, kind: 'new terms', description: describeChange(change), terms: change };
-    if (step.kind === 'repricing') {
-      const rates = backdated.slice(repriced, Number(step.amount));
-      repriced = Number(step.amount);
+    if (event.kind === 'repricing') {
+      const rates = backdated.slice(repriced, Number(event.amount));
+      repriced = Number(event.amount);
       return rates
         .filter(({ product }) => product === loan.contract.product)
         .map(({ from, to, rate }) => ({
@@ -69,10 +69,10 @@ export function changesIn({ loan, steps }: History, { backdated }: Present): Loa
           description: `the product's rate is ${formatRate(rate)} for the closed days up to ${formatDay(to - 1)}`,
         }));
     }
-    const [kind, description] = KINDS[step.kind] ?? [];
+    const [kind, description] = KINDS[event.kind] ?? [];
     return kind === undefined
       ? []
-      : { ...shared, kind, description: description!, amount: step.amount || null };
+      : { ...shared, kind, description: description!, amount: event.amount || null };
   });
 }
 

@@ -5,7 +5,7 @@ import {
   chain,
   type NewAccount,
 } from '../../client/index.ts';
-import { blockOn } from '../basics/blocked.ts';
+import { min } from '../basics/bigint.ts';
 import { BorrowerCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import type { Day } from '../basics/dates.ts';
@@ -15,24 +15,25 @@ import type { Present } from '../institution/institution.ts';
 import { enterVersion3, termsNeedAmendment } from '../institution/version.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
-import { withinFunds } from '../loans/funds.ts';
-import { type Loan, unreservedOf } from '../loans/loan.ts';
+import type { Loan } from '../loans/loan.ts';
 import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
-import { firstIdOfVersion, markOf, sendMark, untilBooked } from '../loans/version.ts';
-import { min } from '../schedule/size.ts';
+import { firstIdOfVersion, markOf, READ_AGAIN, sendMark, untilBooked } from '../loans/version.ts';
+import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { pricingOf } from './accruals.ts';
-import { isCurrent, readLoan } from './book-step.ts';
-import { completed, lastDayOf, readNewestSteps, replay } from './history.ts';
-import { memoTransfer, type Reading, type Settlement, settle } from './settle.ts';
+import { funded } from './book-step.ts';
+import { completed, lastDayOf, readNewestSteps } from './history.ts';
+import { accountIn, amortizationOn, isCurrent, type LoanState, readLoan } from './loan-state.ts';
+import { memoTransfer } from './postings.ts';
+import { type Settlement, settle } from './settle.ts';
 import { mostBesideOthers } from './spare.ts';
-import { STEP_AMOUNT_MAX, standingIn, userDataOfStep } from './steps.ts';
+import { eventsInForce, STEP_AMOUNT_MAX, userDataOfStep } from './steps.ts';
 import { ACCOUNTS_AT_ONCE, timelyMoneyOf } from './timely.ts';
 
 /** Says whether a step was booked for a loan, or why none can be. */
 export type Collected = boolean | BankError;
 
 type Planned = Settlement | BankError | null;
-type Plan = (reading: Reading) => Promise<Planned>;
+type Plan = (state: LoanState) => Promise<Planned>;
 
 const WHAT = 'the collection';
 
@@ -44,13 +45,13 @@ const WHAT = 'the collection';
  * The loans must be of one unit and of different borrowers, and fit one call.
  */
 export async function collect(loans: readonly Loan[], day: Day): Promise<Collected[]> {
-  const readings = await readLoans(loans);
-  if (readings.some(needsAmendment) && (await enterVersion3(loans[0]!.institution)))
+  const states = await readLoans(loans);
+  if (states.some(needsAmendment) && (await enterVersion3(loans[0]!.institution)))
     return collect(loans, day);
-  const collected = await book(readings, async (reading) =>
-    collectionOf(reading, day, await mostBesideOthers(reading, day)),
+  const collected = await book(states, async (state) =>
+    collectionOf(state, day, await mostBesideOthers(state, day)),
   );
-  return collected.map((outcome, i) => uncollectable(readings[i]!) ?? outcome);
+  return collected.map((outcome, i) => uncollectable(states[i]!) ?? outcome);
 }
 
 /**
@@ -58,40 +59,45 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
  * that day. It must precede the collection of the next day.
  */
 export async function collectTimely(loans: readonly Loan[], day: Day): Promise<Collected[]> {
-  const readings = await readLoans(loans);
-  const money = await timelyMoneyOf(readings, day);
-  const isAmended = Number.isFinite(readings[0]!.amendedOn);
-  if (money.size > 0 && !isAmended && (await enterVersion3(loans[0]!.institution)))
+  const states = await readLoans(loans);
+  const money = await timelyMoneyOf(states, day);
+  const isV3 = hasRulesV3(states[0]!);
+  if (money.size > 0 && !isV3 && (await enterVersion3(loans[0]!.institution)))
     return collectTimely(loans, day);
-  return book(readings, async (reading) => {
+  return book(states, async (state) => {
     // Another runner or a repayment may have been first.
-    const left = readings.includes(reading) ? money : await timelyMoneyOf([reading], day);
-    const most = left.get(reading.history.loan);
-    return isAmended && most !== undefined ? collectionOf(reading, day, most) : null;
+    const left = states.includes(state) ? money : await timelyMoneyOf([state], day);
+    const most = left.get(state.history.loan);
+    return isV3 && most !== undefined ? collectionOf(state, day, most) : null;
   });
 }
 
 /** True if the books lack version 3, and its rules may matter to the loan before any order comes. */
-function needsAmendment(reading: Reading): boolean {
-  const { history, today, amendedOn } = reading;
-  if (Number.isFinite(amendedOn)) return false;
-  const hasComingTerms = standingIn(history.steps).some(({ change, day }) => change && day > today);
-  return hasComingTerms || termsNeedAmendment(reading);
+function needsAmendment(state: LoanState): boolean {
+  const { history, today } = state;
+  if (hasRulesV3(state)) return false;
+  const hasComingTerms = eventsInForce(history.events).some(
+    ({ change, day }) => change && day > today,
+  );
+  return hasComingTerms || termsNeedAmendment(state);
 }
 
-async function book(readings: readonly Reading[], plan: Plan): Promise<Collected[]> {
-  const loans = readings.map(({ history }) => history.loan);
+async function book(states: readonly LoanState[], plan: Plan): Promise<Collected[]> {
+  const loans = states.map(({ history }) => history.loan);
   const settlements: Planned[] = [];
-  await inParallel([...readings.keys()], ACCOUNTS_AT_ONCE, async (i) => {
-    settlements[i] = await plan(readings[i]!);
+  await inParallel([...states.keys()], ACCOUNTS_AT_ONCE, async (i) => {
+    settlements[i] = await plan(states[i]!);
   });
   const memos: NewAccount[] = [];
   const chains = settlements.map((settled, i) => {
     if (settled === null || settled instanceof BankError) return [];
-    const { history, accounts } = readings[i]!;
+    const { history, accounts } = states[i]!;
     const { loan, version } = history;
     memos.push(...missingMemoAccounts(loan, settled.transfers, accounts));
-    return chain([{ ...settled.mark, id: firstIdOfVersion(loan, version) }, ...settled.transfers]);
+    return chain([
+      { ...settled.record, id: firstIdOfVersion(loan, version) },
+      ...settled.transfers,
+    ]);
   });
   const { client } = loans[0]!.institution;
   const created = memos.length === 0 ? [] : await client.createAccounts(memos);
@@ -116,22 +122,20 @@ export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
   const accounts = await loans[0]!.institution.client.lookupAccounts(ids);
   const isFunded = (one: Account) =>
     availableOf({ ...one, flags: 0 }) > 0n || one.flags & AccountFlag.closed;
-  const funded = new Set(accounts.filter(isFunded).map(({ id }) => id));
-  return loans.filter((_, i) => funded.has(ids[i]!));
+  const withMoney = new Set(accounts.filter(isFunded).map(({ id }) => id));
+  return loans.filter((_, i) => withMoney.has(ids[i]!));
 }
 
 /** Names what a closed account keeps unpaid, or a block of debits although the money is there. */
-function uncollectable(reading: Reading): BankError | null {
-  const { history, accounts, today } = reading;
-  const { loan, steps } = history;
-  const current = accounts.find(({ id }) => id === loan.account('current'))!;
+function uncollectable(state: LoanState): BankError | null {
+  const current = accountIn(state, 'current')!;
   const isClosed = (current.flags & AccountFlag.closed) !== 0;
   const isFrozen =
     (current.flags & AccountFlag.debitsBlocked) !== 0 && availableOf({ ...current, flags: 0 }) > 0n;
   if (!isClosed && !isFrozen) return null;
-  const { payable } = replay(history, reading, steps, today).course;
+  const { payable } = amortizationOn(state, state.today);
   if (payable === 0n) return null;
-  const text = `${loan.institution.amountText(payable)} are due, and are collected when the current account`;
+  const text = `${state.history.loan.institution.amountText(payable)} are due, and are collected when the current account`;
   return isClosed
     ? new BankError('account_closed', `${text} is opened again`)
     : new BankError('account_blocked', `${text} is free of its block`);
@@ -140,22 +144,18 @@ function uncollectable(reading: Reading): BankError | null {
 /** The batch has met another runner or a customer's order. */
 function collectAlone(loan: Loan, plan: Plan): Promise<Collected> {
   return untilBooked<Collected>(WHAT, async () => {
-    const reading = await readLoan(loan);
-    const settled = await plan(reading);
+    const state = await readLoan(loan);
+    const settled = await plan(state);
     if (settled === null) return false;
     if (settled instanceof BankError)
-      return (await isCurrent(reading)) ? postponed(reading, settled) : null;
-    await createMemoAccounts(loan, settled.transfers, reading.accounts);
-    const results = await sendMark(
-      loan,
-      reading.history.version,
-      [settled.mark, ...settled.transfers],
-      0,
-    );
+      return (await isCurrent(state)) ? postponed(state, settled) : READ_AGAIN;
+    await createMemoAccounts(loan, settled.transfers, state.accounts);
+    const transfers = [settled.record, ...settled.transfers];
+    const results = await sendMark(loan, state.history.version, transfers, 0);
     const reason = reasonOf(results);
     if (reason === 'created') return true;
     const mayPass = /^(exists|exceeds_)|_blocked$/.test(reason);
-    return mayPass ? null : postponed(reading, refused(WHAT, results));
+    return mayPass ? READ_AGAIN : postponed(state, refused(WHAT, results));
   }).catch((error: unknown) => {
     if (isRefusal(error)) return error;
     throw error;
@@ -166,23 +166,19 @@ function collectAlone(loan: Loan, plan: Plan): Promise<Collected> {
  * The daily work comes back only to loans with something on their account for what is overdue. So a
  * refused collection books that alone, by a step that leaves the loan on the day of the step before.
  */
-async function postponed(reading: Reading, refusal: BankError): Promise<BankError> {
-  const { history, today, accounts } = reading;
-  const { loan, steps, version } = history;
-  const memo = memoTransfer(
-    reading,
-    'overdue',
-    replay(history, reading, steps, today).course.payable,
-  );
+async function postponed(state: LoanState, refusal: BankError): Promise<BankError> {
+  const { history, today, accounts } = state;
+  const { loan, version } = history;
+  const memo = memoTransfer(state, 'overdue', amortizationOn(state, today).payable);
   if (memo.amount === 0n || memo.debitAccountId !== loan.account('overdue')) return refusal;
   const day = lastDayOf(history);
-  const step = userDataOfStep({ kind: 'collection', day, amount: 0n, bookedOn: day });
+  const event = userDataOfStep({ kind: 'collection', day, amount: 0n, bookedOn: day });
   await createMemoAccounts(loan, [memo], accounts);
-  await sendMark(loan, version, [{ ...markOf(loan, version), ...step }, memo], 0);
+  await sendMark(loan, version, [{ ...markOf(loan, version), ...event }, memo], 0);
   return refusal;
 }
 
-async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
+async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
   const { institution } = loans[0]!;
   const newest = await readNewestSteps(loans);
   const present: Present = await institution.present();
@@ -208,7 +204,7 @@ async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
       current,
       fees,
       uncharged[i]!.interestDue,
-      ...memos.filter((one) => one !== undefined),
+      ...memos.flatMap((one) => one ?? []),
     ];
     // A whole history is read last. If it has grown meanwhile, the old version makes the chain fail.
     const version = newest[i]!.version;
@@ -222,21 +218,15 @@ async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
   });
 }
 
-function collectionOf(reading: Reading, day: Day, most = STEP_AMOUNT_MAX): Planned {
-  const { history, accounts, today } = reading;
-  const { loan, steps } = history;
-  const bookedOn = lastDayOf(history);
+function collectionOf(state: LoanState, day: Day, most = STEP_AMOUNT_MAX): Planned {
+  const { history, today } = state;
   // A checkpoint says that nothing was payable after it.
-  if (history.principal !== undefined && bookedOn >= day) return null;
-  const current = accounts.find(({ id }) => id === loan.account('current'))!;
-  const settled = settle(reading, ({ payable }, isBehind) => {
-    const then = day === today ? payable : replay(history, reading, steps, day).course.payable;
-    const amount = [then, payable, most, STEP_AMOUNT_MAX].reduce(min, availableOf(current));
+  if (history.principal !== undefined && lastDayOf(history) >= day) return null;
+  const available = availableOf(accountIn(state, 'current')!);
+  const settled = settle(state, ({ payable }, isBehind) => {
+    const then = day === today ? payable : amortizationOn(state, day).payable;
+    const amount = [then, payable, most, STEP_AMOUNT_MAX].reduce(min, available);
     return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
-  if (settled === null || settled instanceof BankError) return settled;
-  const moving = settled.transfers.filter(({ amount }) => amount > 0n);
-  const transfers =
-    blockOn(WHAT, moving, accounts) ?? withinFunds(loan, -unreservedOf(current), settled.transfers);
-  return transfers instanceof BankError ? transfers : { ...settled, transfers };
+  return settled === null || settled instanceof BankError ? settled : funded(WHAT, state, settled);
 }

@@ -1,25 +1,28 @@
+import assert from 'node:assert/strict';
 import type { AccountTransfers } from '../../client/index.ts';
+import { min } from '../basics/bigint.ts';
 import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { dueDay, indexOn } from '../interest/periods.ts';
+import type { Debts } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Version } from '../loans/version.ts';
 import type { Agreement } from '../schedule/agreement.ts';
-import { Amortization, type Debts } from '../schedule/amortization.ts';
+import { Amortization } from '../schedule/amortization.ts';
 import type { TakenOver } from '../schedule/beginning.ts';
-import { min } from '../schedule/size.ts';
+import { chargeLateFees } from '../schedule/late-charges.ts';
 import { type Accrual, accrualsIn } from './accruals.ts';
 import { agreementOf, ratesOf } from './agreement.ts';
 import {
+  eventsIn,
+  eventsInForce,
   type Imported,
   isPayment,
+  type LoanEvent,
   payoutIn,
   principalCheckOf,
-  type Step,
-  standingIn,
-  stepsIn,
 } from './steps.ts';
 
 export interface History {
@@ -28,7 +31,7 @@ export interface History {
   /** The next step books this version. */
   readonly version: Version;
   /** These are in the order of booking. */
-  readonly steps: readonly Step[];
+  readonly events: readonly LoanEvent[];
   /** If this is set, the only step is a checkpoint, and the loan had this principal after it. */
   readonly principal?: bigint;
   /** A loan that has any of these gets no checkpoints. */
@@ -36,7 +39,7 @@ export interface History {
 }
 
 /** A payment that stands has paid these debts, as the loan is worked out now. */
-export interface Payment extends Step, Debts {}
+export interface Payment extends LoanEvent, Debts {}
 
 export async function readHistory(loan: Loan): Promise<History> {
   const page = await loan.institution.client.accountTransfers(loan.account('undrawn'));
@@ -61,9 +64,9 @@ export async function completed(
   principals: readonly bigint[],
 ): Promise<History[]> {
   const short = newest.map((history, i): History | null => {
-    const [step, principal] = [history.steps[0], principals[i]!];
-    if (step?.kind === 'draw' && step.version === 0) return history;
-    const fits = step?.checkpoint?.principalCheck === principalCheckOf(principal);
+    const [event, principal] = [history.events[0], principals[i]!];
+    if (event?.kind === 'draw' && event.version === 0) return history;
+    const fits = event?.checkpoint?.principalCheck === principalCheckOf(principal);
     return fits ? { ...history, principal } : null;
   });
   const others = newest.filter((_, i) => short[i] === null).map(({ loan }) => loan);
@@ -75,83 +78,82 @@ export async function completed(
 }
 
 /** The newest step took the books to the start of this day. */
-export function lastDayOf({ steps }: History): Day {
-  return steps.at(-1)?.bookedOn ?? 0;
+export function lastDayOf({ events }: History): Day {
+  return events.at(-1)?.bookedOn ?? 0;
 }
 
 /** Works the loan out up to and including a day, from those of these steps that count by then. */
 export function replay(
   { loan, agreement, principal }: History,
   present: Present,
-  steps: readonly Step[],
+  events: readonly LoanEvent[],
   day: Day,
-): { course: Amortization; payments: Payment[] } {
-  const standing = standingIn(steps);
-  const rates = ratesOf(loan, present, standing);
-  const resumed = principal === undefined ? undefined : steps[0]!;
-  const draw = payoutIn(steps);
-  const isAhead = (step: Step) => step.day > step.bookedOn;
+): { amortization: Amortization; payments: Payment[] } {
+  const inForce = eventsInForce(events);
+  const rates = ratesOf(loan, present, inForce);
+  const resumed = principal === undefined ? undefined : events[0]!;
+  const draw = payoutIn(events);
+  const isAhead = (event: LoanEvent) => event.day > event.bookedOn;
   const beginning = {
     checkpoint: resumed?.checkpoint,
-    revisedOn: present.revisedOn,
-    amendedOn: present.amendedOn,
-    coming: standing
+    rulesV2From: present.rulesV2From,
+    rulesV3From: present.rulesV3From,
+    coming: inForce
       .filter(isAhead)
       .flatMap(({ change }) => change ?? [])
       .sort((a, b) => a.day - b.day),
     takenOver: draw?.imported && takenOverOf(agreement, draw.imported, draw.day),
   };
   const first = resumed?.day ?? (draw?.kind === 'draw' ? draw.day : agreement.start);
-  const course = new Amortization(
-    agreement,
-    rates,
-    first,
-    principal ?? draw?.amount ?? 0n,
-    beginning,
-  );
-  const counting = standing
+  const opening = principal ?? draw?.amount ?? 0n;
+  const amortization = new Amortization(agreement, rates, first, opening, beginning);
+  const counting = inForce
     .flatMap(partsOf)
     .filter((one) => one !== resumed && one.day <= day && !(one.change && isAhead(one)));
   const payments: Payment[] = [];
-  for (const step of counting.sort((a, b) => a.day - b.day)) {
-    course.advanceTo(step.day);
+  for (const event of counting.sort((a, b) => a.day - b.day)) {
+    amortization.advanceTo(event.day);
     // A repayment that came before the payout has found only fees to pay.
     const isTooEarly =
-      isPayment(step) && draw && step.version < draw.version && step.day <= draw.day;
-    const amount = isTooEarly ? min(step.amount, course.owed.fees) : step.amount;
-    const paid = take(course, isTooEarly ? { ...step, amount } : step);
-    if (paid !== null) payments.push({ ...step, ...paid });
+      isPayment(event) && draw && event.version < draw.version && event.day <= draw.day;
+    const amount = isTooEarly ? min(event.amount, amortization.owed.fees) : event.amount;
+    const paid = applyEvent(amortization, isTooEarly ? { ...event, amount } : event);
+    if (paid !== null) payments.push({ ...event, ...paid });
   }
-  course.advanceTo(day);
-  return { course, payments };
+  amortization.advanceTo(day);
+  return { amortization, payments };
 }
 
 /** A repayment with money that was there by a due day counts as two. */
-function partsOf(step: Step): Step[] {
-  const timely = isPayment(step) ? step.shares?.[0] : undefined;
-  if (timely === undefined) return [step];
-  const { change: _, ...payment } = step;
+function partsOf(event: LoanEvent): LoanEvent[] {
+  const timely = isPayment(event) ? event.shares?.[0] : undefined;
+  if (timely === undefined) return [event];
+  const { change: _, ...payment } = event;
   return [
     { ...payment, day: timely.key, amount: timely.amount },
-    { ...step, amount: step.amount - timely.amount },
+    { ...event, amount: event.amount - timely.amount },
   ];
 }
 
 /** Applies a step of the course's present day, and gives what a payment has paid. */
-export function take(course: Amortization, step: Step): Debts | null {
-  const { kind, amount, change, shares, isAmended } = step;
-  if (isAmended) course.amend();
-  if (kind === 'fee') course.chargeFee(amount);
-  if (kind === 'write-off') course.writeOff();
+export function applyEvent(amortization: Amortization, event: LoanEvent): Debts | null {
+  const { kind, amount, change, shares, isV3 } = event;
+  assert(
+    amortization.day >= event.day,
+    'a loan is advanced to the day of an event before it applies',
+  );
+  if (isV3) amortization.markV3();
+  if (kind === 'fee') amortization.chargeFee(amount);
+  if (kind === 'write-off') amortization.writeOff();
   // A waiver of release 0.4.0 takes whichever fees are owed.
   if (kind === 'waiver of fees')
-    course.relieve('waived', shares ?? course.fees.sharesOf('waived', amount));
-  if (kind === 'refund') course.relieve('refunded', shares!);
-  if (kind === 'waiver of interest') course.waiveInterest(amount);
-  const paid = isPayment(step) ? course.pay(amount) : null;
+    amortization.relieve('waived', shares ?? amortization.fees.sharesOf('waived', amount));
+  if (kind === 'refund') amortization.relieve('refunded', shares!);
+  if (kind === 'waiver of interest') amortization.waiveInterest(amount);
+  const paid = isPayment(event) ? amortization.pay(amount) : null;
   // So a backdated payment takes a late fee away, and nothing that is backdated adds one for the past.
-  if (kind === 'collection') course.chargeLateFees();
-  if (change !== undefined) course.change(change, isAmended);
+  if (kind === 'collection') chargeLateFees(amortization);
+  if (change !== undefined) amortization.change(change, isV3);
   return paid;
 }
 
@@ -184,13 +186,8 @@ async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<Histor
 }
 
 function historyIn(loan: Loan, { account, transfers }: AccountTransfers): History {
-  const steps = stepsIn(loan, transfers);
-  const version = { number: (steps.at(-1)?.version ?? -1) + 1, undrawn: account };
-  return {
-    loan,
-    agreement: agreementOf(loan, account),
-    version,
-    steps,
-    accruals: accrualsIn(transfers),
-  };
+  const events = eventsIn(loan, transfers);
+  const version = { number: (events.at(-1)?.version ?? -1) + 1, undrawn: account };
+  const agreement = agreementOf(loan, account);
+  return { loan, agreement, version, events, accruals: accrualsIn(transfers) };
 }

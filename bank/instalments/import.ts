@@ -2,6 +2,7 @@
 // whose first step brings its debts. Its accounts and that step have ids that follow from the borrower
 // and the number, so an import that broke off is simply repeated. If days were closed meanwhile, the step
 // counts from the day of the figures, and the loan is worked out from there as after anything backdated.
+
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import {
@@ -29,67 +30,24 @@ import { staleDay } from '../institution/calendar.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { assertAgainst } from '../institution/migration.ts';
 import { createCoded, needVersion2 } from '../institution/version.ts';
-import { costOfDays, type Pricing, UNIT_PARTS } from '../interest/accrual.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
-import { RATE_MAX, termsOn } from '../interest/terms.ts';
-import { missingMemoAccounts } from '../loans/claim.ts';
-import { assertAmount, assertNumber, Loan } from '../loans/loan.ts';
-import { ownAccountsOf, termsToOpenWith } from '../loans/open.ts';
+import { createMemoAccounts } from '../loans/claim.ts';
+import { assertNumber, Loan } from '../loans/loan.ts';
+import { ownAccountsOf } from '../loans/open.ts';
 import { recordOf } from '../loans/order.ts';
 import { sendMark, type Version } from '../loans/version.ts';
-import {
-  type Agreement,
-  assertAgreement,
-  INSTALMENTS_MAX,
-  isWithin,
-  refuse,
-  WAIT_DAYS_MAX,
-} from '../schedule/agreement.ts';
-import { scheduleOf } from '../schedule/plan.ts';
-import { agreementOf, timingIn, userDataOfAgreement } from './agreement.ts';
+import { isWithin, refuse } from '../schedule/agreement.ts';
+import { agreementOf, userDataOfAgreement } from './agreement.ts';
 import { collect } from './collect.ts';
-import { readHistory, replay } from './history.ts';
+import { readHistory } from './history.ts';
 import { dayOfImport, enterImport } from './import-day.ts';
-import { assertValid, type NewInstalmentLoan } from './open.ts';
+import { amortizationWith, type LoanState } from './loan-state.ts';
+import { assertValid } from './open.ts';
+import { nonZero } from './postings.ts';
+import { agreementFor, onDueDay, pricingFor, type RunningLoan } from './running-loan.ts';
 import { repriceStep } from './servicing.ts';
-import { type Reading, type Settlement, settle, stepsAfter } from './settle.ts';
-import { type NewStep, payoutIn, rowsOfImport } from './steps.ts';
-
-type Shared =
-  | 'party'
-  | 'number'
-  | 'product'
-  | 'margin'
-  | 'fixedRate'
-  | 'every'
-  | 'step'
-  | 'method'
-  | 'balloon'
-  | 'dayOfMonth';
-
-/** A loan as another system has it. It needs `count`, `instalment` or both. */
-export interface RunningLoan extends Pick<NewInstalmentLoan, Shared> {
-  /** All principal that is left, whether it is overdue or not. */
-  readonly principal: bigint;
-  readonly nextDue: Day;
-  /** So many instalments are yet to fall due. */
-  readonly count?: number;
-  /** The other system would collect this much on the next due day. */
-  readonly instalment?: bigint;
-  /** The next instalment has the interest from this day on. The default is the due day before. */
-  readonly interestFrom?: Day;
-  /** Instalments that have fallen due lack this much, of which `arrearsInterest` is interest. */
-  readonly arrears?: bigint;
-  readonly arrearsInterest?: bigint;
-  /** The oldest of them fell due on this day. */
-  readonly arrearsSince?: Day;
-  readonly fees?: bigint;
-  /**
-   * The figures are those of this day's morning. The default is the day as of which an import with
-   * the same key has begun, and without one the open day.
-   */
-  readonly asOf?: Day;
-}
+import { type Settlement, settle } from './settle.ts';
+import { type NewLoanEvent, payoutIn, rowsOfImport } from './steps.ts';
 
 /** A loan would be imported so. */
 export interface ImportPlan {
@@ -109,10 +67,6 @@ export interface ImportPlan {
 
 /** One call looks up the accounts of so many loans. */
 export const IMPORT_BATCH = 512;
-/** A last instalment may be this much larger than the others, in place of one more that is tiny. */
-const LAST_SHARE_MORE = 0.05;
-/** A weekend with holidays moves a due day by up to so many days. */
-const MOVED_DAYS_MAX = 4;
 
 /** Imports one file, in batches. */
 export class LoanImport {
@@ -147,23 +101,18 @@ export class LoanImport {
     ]);
     return loans.map((asked) => {
       try {
-        const { reading, step, isKnown } = this.#prepare(asked, present, accounts);
-        const { history } = reading;
+        const { state, event, isKnown } = this.#prepare(asked, present, accounts);
+        const { history } = state;
         const nextDue = dueDay(history.agreement, 1);
-        const { course } = replay(
-          history,
-          present,
-          stepsAfter(reading, step),
-          Math.min(step.day, nextDue - 1),
-        );
-        const { running, due, last } = course;
-        course.advanceTo(nextDue);
+        const amortization = amortizationWith(state, event, Math.min(event.day, nextDue - 1));
+        const { running, due, last } = amortization;
+        amortization.advanceTo(nextDue);
         return {
           isKnown,
-          asOf: step.day,
+          asOf: event.day,
           count: history.agreement.count,
           nextDue,
-          next: course.due - due,
+          next: amortization.due - due,
           last: last.size,
           running,
         };
@@ -198,25 +147,19 @@ export class LoanImport {
     return booked;
   }
 
-  async #bookOne({ reading, step, isKnown, accounts }: Prepared): Promise<boolean> {
-    const { loan, version } = reading.history;
-    const { client } = this.#institution;
+  async #bookOne({ state, event, isKnown, accounts }: Prepared): Promise<boolean> {
+    const { loan, version } = state.history;
     const migration = this.#institution.coded('migration', this.#code);
-    const settled = settleImport(reading, step, migration);
-    const debts = [
-      loan.transfer(TransferCode.takenOver, loan.account('principal'), migration, step.amount),
-      loan.transfer(
-        TransferCode.takenOver,
-        loan.account('feesDue'),
-        migration,
-        step.imported!.fees,
-      ),
-    ].filter(({ amount }) => amount > 0n);
+    const settled = settleImport(state, event, migration);
+    const imported = event.imported!;
+    const debts = nonZero([
+      loan.transfer(TransferCode.takenOver, loan.account('principal'), migration, event.amount),
+      loan.transfer(TransferCode.takenOver, loan.account('feesDue'), migration, imported.fees),
+    ]);
     if (!isKnown) await this.#create(loan, accounts);
-    for (const memo of missingMemoAccounts(loan, settled.transfers, []))
-      await createSpare(client, `the borrower's account ${memo.code}`, [memo]);
-    const rest = [...rowsOfImport(loan, step.imported!), ...debts, ...settled.transfers];
-    return sendImport(loan, version, settled.mark, rest);
+    await createMemoAccounts(loan, settled.transfers, []);
+    const rest = [...rowsOfImport(loan, imported), ...debts, ...settled.transfers];
+    return sendImport(loan, version, settled.record, rest);
   }
 
   /** Another import may have come first, with other figures. */
@@ -252,15 +195,8 @@ export class LoanImport {
     currentId?: bigint,
   ): Prepared {
     const institution = this.#institution;
-    const {
-      party,
-      number,
-      principal,
-      instalment = 0n,
-      arrears = 0n,
-      arrearsInterest = 0n,
-      fees = 0n,
-    } = asked;
+    const { party, number, principal } = asked;
+    const { instalment = 0n, arrears = 0n, arrearsInterest = 0n, fees = 0n } = asked;
     assertParty('borrower', party);
     assertNumber(number);
     assertValid({ ...asked, count: 1 });
@@ -298,9 +234,9 @@ export class LoanImport {
       ({ ...EMPTY, id: loan.account(name) }) as Account;
     const version = { number: 0, undrawn: empty('undrawn') };
     const charged = { through: loan.contract.firstDay - 1, carried: 0n, dropped: 0n };
-    const reading = {
+    const state = {
       ...present,
-      history: { loan, agreement, version, steps: [], accruals: [] },
+      history: { loan, agreement, version, events: [], accruals: [] },
       uncharged: {
         loan,
         charged,
@@ -317,14 +253,14 @@ export class LoanImport {
       fees,
       arrearsSince: BigInt(asked.arrearsSince ?? 0),
     };
-    const step = { kind: 'import', day: asOf, amount: principal, imported } as const;
-    return { reading, step, isKnown: Boolean(known), accounts };
+    const event = { kind: 'import', day: asOf, amount: principal, imported } as const;
+    return { state, event, isKnown: Boolean(known), accounts };
   }
 }
 
 interface Prepared {
-  readonly reading: Reading;
-  readonly step: NewStep;
+  readonly state: LoanState;
+  readonly event: NewLoanEvent;
   readonly isKnown: boolean;
   readonly accounts: readonly NewAccount[];
 }
@@ -355,16 +291,6 @@ async function sendImport(
   }
 }
 
-/** An old core may have moved one due day off a holiday. The loan here has no such days, and keeps its own. */
-function onDueDay(asked: RunningLoan): RunningLoan {
-  const { nextDue, dayOfMonth, step } = asked;
-  if (dayOfMonth === undefined || step !== 'months') return asked;
-  const timing = { start: 0, count: 1, every: 1, step, firstDue: nextDue, dayOfMonth };
-  const near = [0, 1, 2].map((number) => dueDay(timing, number));
-  const own = near.find((day) => Math.abs(day - nextDue) <= MOVED_DAYS_MAX);
-  return { ...asked, nextDue: own ?? nextDue };
-}
-
 /** Gives what an import on that day would have rested on. */
 export function presentOn({ firstDay }: Institution, present: Present, day: Day): Present {
   if (!isWithin(day, firstDay, present.today))
@@ -377,17 +303,17 @@ export function presentOn({ firstDay }: Institution, present: Present, day: Day)
 }
 
 /** The interest before the step's day was the other system's, and that of the days since is income. */
-function settleImport(reading: Reading, step: NewStep, migration: bigint): Settlement {
+function settleImport(state: LoanState, event: NewLoanEvent, migration: bigint): Settlement {
   const settledOn = (today: Day) => {
-    const settled = settle({ ...reading, today }, () => step, migration)!;
+    const settled = settle({ ...state, today }, () => event, migration)!;
     if (settled instanceof BankError) throw settled;
     return settled;
   };
-  const settled = settledOn(reading.today);
-  if (step.day === reading.today) return settled;
-  const { loan } = reading.history;
+  const settled = settledOn(state.today);
+  if (event.day === state.today) return settled;
+  const { loan } = state.history;
   const isInterest = ({ creditAccountId }: NewTransfer) => creditAccountId === migration;
-  const before = settledOn(step.day).transfers.find(isInterest)?.amount ?? 0n;
+  const before = settledOn(event.day).transfers.find(isInterest)?.amount ?? 0n;
   const transfers = settled.transfers.flatMap((all) => {
     if (!isInterest(all)) return all;
     assert(all.amount >= before, 'the interest of a loan has shrunk');
@@ -402,19 +328,19 @@ function settleImport(reading: Reading, step: NewStep, migration: bigint): Settl
  * Does what the work of the days since the loan's figures would have done, which is past. The next
  * work names a loan that refuses its collection.
  */
-async function catchUp({ reading, step }: Prepared, isNew: boolean): Promise<void> {
-  const { history, today, backdated } = reading;
+async function catchUp({ state, event }: Prepared, isNew: boolean): Promise<void> {
+  const { history, today, backdated } = state;
   const { loan, agreement } = history;
-  const days = daysFrom(step.day, today).filter(
+  const days = daysFrom(event.day, today).filter(
     (day) =>
       isDueOn(agreement, day) ||
-      (day === step.day + 1 && step.imported!.arrears + step.imported!.fees > 0n),
+      (day === event.day + 1 && event.imported!.arrears + event.imported!.fees > 0n),
   );
-  const lacksRate = backdated.some(({ to }) => to > step.day);
+  const lacksRate = backdated.some(({ to }) => to > event.day);
   if (days.length === 0 && !lacksRate) return;
   // A loan that came on an earlier day has had the daily work.
-  if (!isNew && payoutIn((await readHistory(loan)).steps)?.bookedOn !== today) return;
-  if (lacksRate) await repriceStep(loan, reading);
+  if (!isNew && payoutIn((await readHistory(loan)).events)?.bookedOn !== today) return;
+  if (lacksRate) await repriceStep(loan, state);
   for (const day of days) await collect([loan], day);
 }
 
@@ -440,114 +366,4 @@ function fingerprintOf(asked: RunningLoan): number {
     .sort()
     .join();
   return hash('sha256', text, 'buffer').readUInt32BE();
-}
-
-function pricingFor(
-  { product, margin = 0, fixedRate }: RunningLoan,
-  agreement: Agreement,
-): Pricing {
-  return {
-    product,
-    margin: fixedRate ?? margin,
-    dueDate: 0,
-    instalments: timingIn(agreement, fixedRate !== undefined),
-  };
-}
-
-function agreementFor(institution: Institution, asked: RunningLoan, present: Present): Agreement {
-  const { today } = present;
-  const {
-    principal,
-    nextDue,
-    instalment,
-    arrears = 0n,
-    arrearsInterest = 0n,
-    arrearsSince,
-  } = asked;
-  const {
-    dayCount,
-    rounding,
-    repayment,
-    early = 'next',
-  } = termsToOpenWith(institution, present, asked.product);
-  if (!isWithin(asked.margin ?? 0, -RATE_MAX, RATE_MAX))
-    refuse('margin', 'must be -1000% to 1000%');
-  if (nextDue < today)
-    refuse(
-      'next-due',
-      `${asked.dayOfMonth ? `its due day ${formatDay(nextDue)} ` : ''}lies before ${formatDay(today)}, the day of the import; give the next day that is to come, and what is unpaid as arrears`,
-    );
-  for (const [field, amount] of Object.entries({
-    instalment,
-    arrears,
-    'arrears-interest': arrearsInterest,
-    fees: asked.fees,
-  }))
-    if (amount) assertAmount(field, amount);
-  if (asked.arrears === undefined && arrearsSince !== undefined)
-    refuse('arrears', 'missing, although they have a first day; give what is overdue, or 0');
-  if (arrearsInterest > arrears)
-    refuse('arrears-interest', 'is more than the arrears, of which it is a part');
-  if (arrears - arrearsInterest > principal)
-    refuse('arrears', 'have more principal than is left; the principal includes what is overdue');
-  if (
-    arrears > 0n &&
-    !isWithin(Math.min(today, nextDue - 1) - (arrearsSince ?? Number.NaN), 0, WAIT_DAYS_MAX)
-  )
-    refuse(
-      'arrears-since',
-      'must be the due day of the oldest unpaid instalment, up to the day of the import and before the next due day',
-    );
-  if (asked.count === undefined && !instalment)
-    refuse('count', 'missing; give the instalments that are left, or their size');
-  const schedule = scheduleOf(
-    { ...asked, count: asked.count ?? 1, firstDue: nextDue },
-    nextDue - 1,
-  );
-  const rules = { ...schedule, dayCount, rounding, repayment, early };
-  const notDue = principal - arrears + arrearsInterest;
-  assertAgreement(rules, notDue);
-  const start = asked.interestFrom ?? Math.min(dueDay(rules, 0), today);
-  if (start > today || !isWithin(nextDue - start, 1, WAIT_DAYS_MAX))
-    refuse('interest-from', 'must be before the next due day, and not after the day of the import');
-  const agreement = {
-    ...rules,
-    start,
-    count: asked.count ?? countFor({ ...rules, start }, asked, notDue, present),
-  };
-  assertAgreement(agreement, notDue);
-  return agreement;
-}
-
-/** Gives the number of equal instalments that repay the principal, at the first year's mean rate. */
-function countFor(
-  agreement: Agreement,
-  asked: RunningLoan,
-  principal: bigint,
-  { terms, today }: Present,
-): number {
-  if (agreement.method !== 'equal-instalments')
-    refuse('count', 'missing; a loan with equal principal needs it');
-  if (agreement.balloon >= principal)
-    refuse('count', 'missing; a loan that is all balloon needs it');
-  const periods = 12;
-  const now = [{ ...termsOn(terms, asked.product, today)!, from: 0 }];
-  const parts = costOfDays(
-    now,
-    pricingFor(asked, agreement),
-    dueDay(agreement, 1),
-    dueDay(agreement, 1 + periods) - 1,
-  );
-  const rate = Number(parts) / Number(UNIT_PARTS) / periods;
-  const [size, balloon] = [Number(asked.instalment), Number(agreement.balloon)];
-  const exact =
-    rate === 0
-      ? (Number(principal) - balloon) / size
-      : Math.log((size - balloon * rate) / (size - Number(principal) * rate)) / Math.log1p(rate);
-  const count = Math.max(1, Math.ceil(exact - LAST_SHARE_MORE));
-  if (count <= INSTALMENTS_MAX && exact >= 0) return count;
-  return refuse(
-    'instalment',
-    `does not repay the loan in ${INSTALMENTS_MAX} instalments; check it and the rate, or give the count`,
-  );
 }

@@ -1,4 +1,6 @@
-import { formatId, type NewTransfer } from '../../client/index.ts';
+import assert from 'node:assert/strict';
+import type { NewTransfer } from '../../client/index.ts';
+import { min } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
@@ -14,36 +16,31 @@ import {
   transfersOfRecovery,
 } from '../loans/claim.ts';
 import { feeOf, transfersOfDraw } from '../loans/draw.ts';
-import { type Loan, unreservedOf } from '../loans/loan.ts';
+import { type Loan, nameOf, unreservedOf } from '../loans/loan.ts';
 import type { Repayment } from '../loans/offer.ts';
+import type { AmountReceipt } from '../loans/order.ts';
 import { type BookedOrder, type Order, type Receipt, recordOf } from '../loans/order.ts';
 import { alreadyReversed, type Reversal, repaymentUnknown } from '../loans/reverse.ts';
 import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
 import { assertAgreement } from '../schedule/agreement.ts';
 import type { Amortization } from '../schedule/amortization.ts';
-import { min } from '../schedule/size.ts';
 import { bookStep, type StepOrder } from './book-step.ts';
 import { readHistory } from './history.ts';
-import type { Reading } from './settle.ts';
-import { isPayment, type NewStep, payoutIn, RepaymentFlag, STEP_AMOUNT_MAX } from './steps.ts';
+import type { LoanState } from './loan-state.ts';
+import { isPayment, type NewLoanEvent, payoutIn, RepaymentFlag, STEP_AMOUNT_MAX } from './steps.ts';
 
 /** `day` is that of a correction. */
 export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Receipt> {
   const { id, amount, note } = order;
   const [granted, payout] = transfersOfDraw(loan, order) as [NewTransfer, NewTransfer];
-  const decide = ({
-    history: { steps, agreement, version },
-    today,
-  }: Reading): NewStep | BankError => {
-    if (steps.some(({ kind }) => kind === 'cancellation'))
-      return new BankError(
-        'loan_ended',
-        `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is cancelled; open another loan`,
-      );
-    if (payoutIn(steps) !== undefined)
+  const decide = ({ history, today }: LoanState): NewLoanEvent | BankError => {
+    const { events, agreement, version } = history;
+    if (events.some(({ kind }) => kind === 'cancellation'))
+      return new BankError('loan_ended', `loan: ${nameOf(loan)} is cancelled; open another loan`);
+    if (payoutIn(events) !== undefined)
       return new BankError(
         'second_draw',
-        `loan: loan ${loan.number} of borrower ${formatId(loan.party)} has instalments, and is paid out once only; open another loan`,
+        `loan: ${nameOf(loan)} has instalments, and is paid out once only; open another loan`,
       );
     const on = day ?? businessDay(loan.institution, today);
     const last = Math.min(dueDay(agreement, 1) - 1, day === undefined ? on : today);
@@ -61,7 +58,7 @@ export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Rec
     assertAgreement(agreement, amount);
     return { kind: 'draw', day: on, amount };
   };
-  const before = ({ history: { version } }: Reading) => {
+  const before = ({ history: { version } }: LoanState) => {
     const lapsed = -unreservedOf(version.undrawn) - amount;
     const { debitAccountId, creditAccountId, code } = granted;
     return [
@@ -74,17 +71,15 @@ export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Rec
 }
 
 export function chargeFeeStep(loan: Loan, order: Order): Promise<BookedOrder> {
-  const decide = ({ today }: Reading): NewStep => ({
-    kind: 'fee',
-    day: today,
-    amount: order.amount,
-  });
-  return bookStep(loan, { what: 'the fee', head: feeOf(loan, order), note: order.note, decide });
+  const { amount, note } = order;
+  const decide = ({ today }: LoanState): NewLoanEvent => ({ kind: 'fee', day: today, amount });
+  return bookStep(loan, { what: 'the fee', head: feeOf(loan, order), note, decide });
 }
 
 /** `day` is that of a correction. A repayment on a loan that is written off is a recovery. */
 export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): StepOrder {
   const { id, amount, note, paysIn = false, lowersInstalment = false } = repayment;
+  assert(amount > 0n, 'the amount of a repayment has been checked');
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const what = day === undefined ? 'the repayment' : 'the correction';
   const head = {
@@ -95,11 +90,11 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
     userData32: day ?? 0,
   };
   const decide = (
-    { history: { steps }, accounts, today, timely }: Reading,
+    { history: { events }, accounts, today, timely }: LoanState,
     { payOff }: Amortization,
-  ): NewStep | BankError => {
+  ): NewLoanEvent | BankError => {
     if (claimIn(loan, accounts) !== null) return { kind: 'recovery', day: today, amount };
-    const first = payoutIn(steps)?.day ?? today;
+    const first = payoutIn(events)?.day ?? today;
     if (day !== undefined && (day < first || day > today))
       return new BankError(
         'bad_input',
@@ -118,7 +113,7 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
       }
     );
   };
-  const before = ({ accounts }: Reading) => [
+  const before = ({ accounts }: LoanState) => [
     ...(paysIn ? [loan.transfer(TransferCode.paidIn, cash, current, amount)] : []),
     ...transfersOfRecovery(loan, claimIn(loan, accounts) ?? 0n, repayment),
   ];
@@ -133,20 +128,20 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
 export async function reverseStep(
   loan: Loan,
   { id, repaymentId, note }: Reversal,
-): Promise<Receipt & { readonly amount: bigint }> {
-  const { steps } = await readHistory(loan);
-  const payment = steps.find(
+): Promise<AmountReceipt> {
+  const { events } = await readHistory(loan);
+  const payment = events.find(
     (one) =>
       one.id === repaymentId && (isPayment(one) || one.kind === 'recovery') && one.amount > 0n,
   );
   if (payment === undefined) throw repaymentUnknown(loan, repaymentId);
   const { day, amount, kind, version } = payment;
   const recovery = kind === 'recovery' ? await readRecovery(loan, repaymentId) : null;
-  const step = { kind: 'reversal', day, amount: BigInt(version) } as const;
-  const decide = ({ history }: Reading) =>
-    history.steps.some((one) => one.kind === step.kind && one.amount === step.amount)
+  const event = { kind: 'reversal', day, amount: BigInt(version) } as const;
+  const decide = ({ history }: LoanState) =>
+    history.events.some((one) => one.kind === event.kind && one.amount === event.amount)
       ? alreadyReversed(repaymentId)
-      : step;
+      : event;
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const wasPaidIn = recovery?.wasPaidIn ?? kind === 'paid-in repayment';
   const after = () => [
@@ -177,18 +172,18 @@ export async function writeOffStep(
   loan: Loan,
   { id, note }: WriteOff,
 ): Promise<BookedOrder & Receipt> {
-  const decide = ({ today }: Reading, { payOff }: Amortization): NewStep | BankError =>
+  const decide = ({ today }: LoanState, { payOff }: Amortization): NewLoanEvent | BankError =>
     payOff === 0n
       ? nothingOwed(loan)
       : { kind: 'write-off', day: today, amount: min(payOff, STEP_AMOUNT_MAX) };
   const reopening = await reopeningOfClaim(loan);
-  const before = (reading: Reading) => [...reopening, ...lapseOf(reading)];
+  const before = (state: LoanState) => [...reopening, ...lapseOf(state)];
   const head = headOfWriteOff(loan, id);
   return bookStep(loan, { what: 'the write-off', head, note, graceMs: 0, decide, before });
 }
 
 /** Takes away the credit that is not drawn. */
-export function lapseOf({ history: { loan, version } }: Reading): NewTransfer[] {
+export function lapseOf({ history: { loan, version } }: LoanState): NewTransfer[] {
   const [left, granted] = [-unreservedOf(version.undrawn), loan.institution.own('granted')];
   return left > 0n ? [loan.transfer(TransferCode.limit, version.undrawn.id, granted, left)] : [];
 }

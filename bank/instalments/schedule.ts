@@ -3,15 +3,16 @@ import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { asAmended } from '../institution/version.ts';
+import type { Debts } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Agreement } from '../schedule/agreement.ts';
-import { Amortization, type Debts } from '../schedule/amortization.ts';
+import { Amortization } from '../schedule/amortization.ts';
 import type { Fee } from '../schedule/fees.ts';
 import type { Instalment } from '../schedule/rows.ts';
 import { ratesOf } from './agreement.ts';
 import { changesIn, type LoanChange, withReasons } from './changes.ts';
 import { type History, lastDayOf, type Payment, readHistory, replay } from './history.ts';
-import { payoutIn, type Step, standingIn } from './steps.ts';
+import { eventsInForce, type LoanEvent, payoutIn } from './steps.ts';
 
 /** An instalment loan stands so on a day, after that day's payments. */
 export interface LoanSchedule {
@@ -83,34 +84,35 @@ export async function scheduleFrom(
   const { today } = present;
   const { loan, agreement } = history;
   const { contract } = loan;
-  const standing = standingIn(history.steps);
-  const draw = payoutIn(standing);
-  const isWriteOff = ({ kind }: Step) => kind === 'write-off';
-  const steps = history.steps.filter((step) => !isWriteOff(step));
+  const inForce = eventsInForce(history.events);
+  const draw = payoutIn(inForce);
+  const isWriteOff = ({ kind }: LoanEvent) => kind === 'write-off';
+  const events = history.events.filter((event) => !isWriteOff(event));
   if (on !== undefined) {
-    const lastDue = replay(history, present, steps, today).course.finish().at(-1)!.due;
+    const lastDue = replay(history, present, events, today).amortization.finish().at(-1)!.due;
     assertDay(on, draw?.day ?? today, lastDue, today);
   }
-  const writeOff = standing.find((step) => isWriteOff(step) && step.day <= (on ?? today));
+  const writeOff = inForce.find((event) => isWriteOff(event) && event.day <= (on ?? today));
   const day = writeOff?.day ?? on ?? today;
-  const { course, payments } = replay(history, present, steps, Math.min(day, today));
-  course.advanceUnpaidTo(day);
-  const { owed, running, due, payOff, unpaidSince, lateness } = course;
-  const suspended = course.suspended.fees + course.suspended.interest;
+  const { amortization, payments } = replay(history, present, events, Math.min(day, today));
+  amortization.advanceUnpaidTo(day);
+  const { owed, running, due, payOff, unpaidSince, lateness } = amortization;
+  const suspended = amortization.suspended.fees + amortization.suspended.interest;
   const figures = {
     owed: { ...owed, running },
     due,
-    payOff: payOff + (day === today && !writeOff ? await feesToCome(loan, course, today) : 0n),
-    fees: course.fees.all,
+    payOff:
+      payOff + (day === today && !writeOff ? await feesToCome(loan, amortization, today) : 0n),
+    fees: amortization.fees.all,
     lateCharges: lateness.charged,
     suspended,
   };
-  const rates = ratesOf(loan, present, standing);
+  const rates = ratesOf(loan, present, inForce);
   const limit = draw?.imported ? draw.amount : history.version.undrawn.creditsPosted;
-  const cancelledOn = standing.find(({ kind }) => kind === 'cancellation')?.day ?? null;
+  const cancelledOn = inForce.find(({ kind }) => kind === 'cancellation')?.day ?? null;
   const planned =
-    draw === undefined ? new Amortization(agreement, rates, agreement.start, limit) : course;
-  const own = standing.findLast(
+    draw === undefined ? new Amortization(agreement, rates, agreement.start, limit) : amortization;
+  const own = inForce.findLast(
     ({ change }) => change && change.day <= day && (change.rate ?? change.margin) !== undefined,
   )?.change;
   const isFixed = own === undefined ? contract.instalments!.isFixed : own.rate !== undefined;
@@ -139,12 +141,12 @@ export async function scheduleFrom(
 /** Gives the late fees that today's work will charge, if it has not run yet. */
 async function feesToCome(
   { institution }: Loan,
-  course: Amortization,
+  amortization: Amortization,
   today: Day,
 ): Promise<bigint> {
-  if (course.lateFeesDue === 0n) return 0n;
+  if (amortization.lateFeesDue === 0n) return 0n;
   const worked = await institution.controlRecords.newest(TransferCode.worked);
-  return worked === today - 1 ? 0n : course.lateFeesDue;
+  return worked === today - 1 ? 0n : amortization.lateFeesDue;
 }
 
 function assertDay(day: Day, first: Day, lastDue: Day, today: Day): void {

@@ -1,4 +1,5 @@
 // The orders by which a lender changes an instalment loan, and none of which is a payment.
+
 import { formatId } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
@@ -8,6 +9,8 @@ import type { Present } from '../institution/institution.ts';
 import { claimIn, closingOfClaim, refusalToUndo, writtenOff } from '../loans/claim.ts';
 import { readCredit } from '../loans/credit.ts';
 import type { Loan } from '../loans/loan.ts';
+import { nameOf } from '../loans/loan.ts';
+import type { AmountReceipt } from '../loans/order.ts';
 import { type OrderNote, type Receipt, recordOf } from '../loans/order.ts';
 import {
   amountToRefund,
@@ -21,11 +24,18 @@ import { LAST_DAY, refuse } from '../schedule/agreement.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import { assertChange, type Change } from '../schedule/change.ts';
 import type { Relief } from '../schedule/fees.ts';
+import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { bookStep, repricingOf, type StepOrder } from './book-step.ts';
-import { readHistory, replay } from './history.ts';
+import { readHistory } from './history.ts';
+import { amortizationOn, amortizationWith, type LoanState } from './loan-state.ts';
 import { lapseOf } from './orders.ts';
-import { type Reading, stepsAfter } from './settle.ts';
-import { type NewStep, payoutIn, type Step, standingIn, userDataOfChange } from './steps.ts';
+import {
+  eventsInForce,
+  type LoanEvent,
+  type NewLoanEvent,
+  payoutIn,
+  userDataOfChange,
+} from './steps.ts';
 
 export interface NewTerms extends Omit<Change, 'day'> {
   readonly id: bigint;
@@ -42,7 +52,7 @@ export interface Undoing {
   readonly note?: OrderNote | undefined;
 }
 
-const UNDOABLE: readonly Step['kind'][] = [
+const UNDOABLE: readonly LoanEvent['kind'][] = [
   'change',
   'waiver of fees',
   'waiver of interest',
@@ -56,18 +66,18 @@ export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms):
   // All that does not depend on the day must hold before it is packed.
   const earliest = Math.min((terms.nextDue ?? LAST_DAY) - 1, terms.pauseUntil ?? LAST_DAY);
   assertChange({ ...terms, day: from ?? (earliest < LAST_DAY - 1 ? earliest : 1) });
-  const decide = (reading: Reading, course: Amortization): NewStep | BankError => {
-    const { history, today } = reading;
+  const decide = (state: LoanState, amortization: Amortization): NewLoanEvent | BankError => {
+    const { history, today } = state;
     const change = { ...terms, day: from ?? today };
-    const payout = payoutIn(history.steps);
-    if (payout === undefined || course.payOff === course.owed.fees)
+    const payout = payoutIn(history.events);
+    if (payout === undefined || amortization.payOff === amortization.owed.fees)
       return new BankError(
         'loan_ended',
         `loan: ${nameOf(loan)} is ${payout ? 'repaid' : 'not paid out'}, so it takes no new terms; ${payout ? 'open another loan' : 'cancel it and open another'}`,
       );
     try {
       assertChange(change);
-      const then = replay(history, reading, history.steps, Math.max(change.day, payout.day)).course;
+      const then = amortizationOn(state, Math.max(change.day, payout.day));
       const last = Math.max(today, then.last.due - 1);
       if (change.day < payout.day || change.day > last)
         refuse(
@@ -76,11 +86,8 @@ export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms):
         );
       if (change.arrears !== undefined && (then.unpaidSince ?? change.day) >= change.day)
         refuse('arrears', `nothing is overdue on ${formatDay(change.day)}; leave it out`);
-      const step = { kind: 'change', day: change.day, amount: 0n, change } as const;
-      if (
-        replay(history, reading, stepsAfter(reading, step), change.day).course.last.due <= LAST_DAY
-      )
-        return step;
+      const event = { kind: 'change', day: change.day, amount: 0n, change } as const;
+      if (amortizationWith(state, event, change.day).last.due <= LAST_DAY) return event;
       return refuse(
         'count',
         `the last instalment would be due after ${formatDay(LAST_DAY)}; take fewer`,
@@ -94,16 +101,16 @@ export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms):
   return { what: 'the change', head, note, graceMs: 0, needsVersion2: true, decide };
 }
 
-export function waiveStep(
-  loan: Loan,
-  waiver: Waiver,
-): Promise<Receipt & { readonly amount: bigint }> {
+export function waiveStep(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
   const { debt, fee, note } = waiver;
-  const decide = ({ today, amendedOn }: Reading, course: Amortization): NewStep | BankError => {
+  const decide = (state: LoanState, amortization: Amortization): NewLoanEvent | BankError => {
+    const { today } = state;
     const amountOf = (owed: bigint) => amountToWaive(loan, waiver, owed);
-    if (debt === 'fees' && (Number.isFinite(amendedOn) || fee !== undefined))
-      return stepOfRelief('waived', today, course, fee, amountOf);
-    const amount = amountOf(course.owed[debt] + (debt === 'interest' ? course.running : 0n));
+    if (debt === 'fees' && (hasRulesV3(state) || fee !== undefined))
+      return reliefEvent('waived', today, amortization, fee, amountOf);
+    const amount = amountOf(
+      amortization.owed[debt] + (debt === 'interest' ? amortization.running : 0n),
+    );
     return amount instanceof BankError ? amount : { kind: `waiver of ${debt}`, day: today, amount };
   };
   const versions = { needsVersion2: true, needsVersion3: fee !== undefined };
@@ -111,25 +118,22 @@ export function waiveStep(
   return bookRelief(loan, { what: 'the waiver', head, note, ...versions, decide });
 }
 
-export function refundStep(
-  loan: Loan,
-  refund: FeeRefund,
-): Promise<Receipt & { readonly amount: bigint }> {
+export function refundStep(loan: Loan, refund: FeeRefund): Promise<AmountReceipt> {
   const { fee, note } = refund;
-  const decide = ({ today }: Reading, course: Amortization) =>
-    stepOfRelief('refunded', today, course, fee, (paid) => amountToRefund(loan, refund, paid));
+  const decide = ({ today }: LoanState, amortization: Amortization) =>
+    reliefEvent('refunded', today, amortization, fee, (paid) => amountToRefund(loan, refund, paid));
   const head = headOfRefund(loan, refund);
   return bookRelief(loan, { what: 'the refund', head, note, needsVersion3: true, decide });
 }
 
 /** `amountOf` is told how much can be given up of all fees, or of the one with this name. */
-function stepOfRelief(
+function reliefEvent(
   relief: Relief,
   day: Day,
   { fees }: Amortization,
   name: string | undefined,
   amountOf: (most: bigint) => bigint | BankError,
-): NewStep | BankError {
+): NewLoanEvent | BankError {
   if (name !== undefined && !fees.all.some((one) => one.name === name))
     return new BankError(
       'bad_input',
@@ -147,19 +151,16 @@ function stepOfRelief(
   return { kind: relief === 'waived' ? 'waiver of fees' : 'refund', day, amount, shares };
 }
 
-async function bookRelief(
-  loan: Loan,
-  order: StepOrder,
-): Promise<Receipt & { readonly amount: bigint }> {
+async function bookRelief(loan: Loan, order: StepOrder): Promise<AmountReceipt> {
   const { isNew, day } = await bookStep(loan, { ...order, graceMs: 0 });
-  const { amount } = (await readHistory(loan)).steps.find(({ id }) => id === order.head.id)!;
+  const { amount } = (await readHistory(loan)).events.find(({ id }) => id === order.head.id)!;
   return { isNew, day, amount };
 }
 
 export function cancelStep(loan: Loan, { id, note }: Omit<Undoing, 'orderId'>): Promise<Receipt> {
-  const decide = ({ history: { steps }, today }: Reading): NewStep | BankError => {
-    if (payoutIn(steps) !== undefined) return paidOut(loan);
-    if (!steps.some(({ kind }) => kind === 'cancellation'))
+  const decide = ({ history: { events }, today }: LoanState): NewLoanEvent | BankError => {
+    if (payoutIn(events) !== undefined) return paidOut(loan);
+    if (!events.some(({ kind }) => kind === 'cancellation'))
       return { kind: 'cancellation', day: today, amount: 0n };
     return new BankError(
       'loan_ended',
@@ -167,14 +168,8 @@ export function cancelStep(loan: Loan, { id, note }: Omit<Undoing, 'orderId'>): 
     );
   };
   const head = recordOf(loan, TransferCode.cancelled, id, 0n);
-  return bookStep(loan, {
-    what: 'the cancellation',
-    head,
-    note,
-    needsVersion2: true,
-    decide,
-    before: lapseOf,
-  });
+  const what = 'the cancellation';
+  return bookStep(loan, { what, head, note, needsVersion2: true, decide, before: lapseOf });
 }
 
 export function paidOut(loan: Loan): BankError {
@@ -188,14 +183,14 @@ export function paidOut(loan: Loan): BankError {
 export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing): Promise<Receipt> {
   const { claim } = await readCredit(loan);
   const refusal = await refusalToUndo(loan, claim);
-  const isMeant = (step: Step) =>
+  const isMeant = (event: LoanEvent) =>
     orderId === 0n
-      ? step.kind === 'write-off'
-      : step.id === orderId && UNDOABLE.includes(step.kind);
-  const decide = ({ history: { steps }, accounts }: Reading): NewStep | BankError => {
-    const step = standingIn(steps).findLast(isMeant);
-    if (step === undefined && orderId !== 0n)
-      return steps.some(isMeant)
+      ? event.kind === 'write-off'
+      : event.id === orderId && UNDOABLE.includes(event.kind);
+  const decide = ({ history: { events }, accounts }: LoanState): NewLoanEvent | BankError => {
+    const event = eventsInForce(events).findLast(isMeant);
+    if (event === undefined && orderId !== 0n)
+      return events.some(isMeant)
         ? new BankError(
             'already_reversed',
             `order: ${formatId(orderId)} was undone under another id; nothing more is needed`,
@@ -206,46 +201,34 @@ export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing):
           );
     if (claimIn(loan, accounts) !== claim)
       return new BusyError('the claim has changed meanwhile; ask again');
-    if (step?.kind !== 'write-off' && claim !== null)
+    if (event?.kind !== 'write-off' && claim !== null)
       return writtenOff(loan, 'undoing another order');
-    if ((step === undefined || claim !== null) && refusal !== null) return refusal;
-    return { kind: 'reversal', day: step!.day, amount: BigInt(step!.version) };
+    if ((event === undefined || claim !== null) && refusal !== null) return refusal;
+    return { kind: 'reversal', day: event!.day, amount: BigInt(event!.version) };
   };
   const after = () => (claim === null ? [] : [closingOfClaim(loan)]);
   const head = recordOf(loan, TransferCode.undo, id, orderId);
-  return bookStep(loan, {
-    what: 'the undoing',
-    head,
-    note,
-    graceMs: 0,
-    mayFollowWriteOff: true,
-    needsVersion2: true,
-    decide,
-    after,
-  });
+  const rules = { graceMs: 0, mayFollowWriteOff: true, needsVersion2: true };
+  return bookStep(loan, { what: 'the undoing', head, note, ...rules, decide, after });
 }
 
 /** Gives a loan the backdated rates of its product, unless it has them. Gives true if this call has booked that. */
 export async function repriceStep(loan: Loan, { backdated, today }: Present): Promise<boolean> {
   const { product, instalments } = loan.contract;
-  const { steps } = await readHistory(loan);
-  const standing = standingIn(steps);
-  const known = Number(steps.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
+  const { events } = await readHistory(loan);
+  const inForce = eventsInForce(events);
+  const known = Number(events.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
   const follows =
-    !instalments!.isFixed || standing.some(({ change }) => change?.margin !== undefined);
-  const first = payoutIn(steps) === undefined ? Number.POSITIVE_INFINITY : instalments!.start;
+    !instalments!.isFixed || inForce.some(({ change }) => change?.margin !== undefined);
+  const first = payoutIn(events) === undefined ? Number.POSITIVE_INFINITY : instalments!.start;
   const isAffected = backdated
     .slice(known)
     .some((rate) => rate.product === product && rate.to > first);
-  if (!follows || !isAffected || standing.some(({ kind }) => kind === 'write-off')) return false;
+  if (!follows || !isAffected || inForce.some(({ kind }) => kind === 'write-off')) return false;
   // By this id a salvage knows a repricing that was repeated.
   const name = `the backdated rate ${backdated.length} of account ${loan.account('undrawn')}`;
   const head = recordOf(loan, TransferCode.repriced, derivedId(today, name, 0), 0n);
   return (
     await bookStep(loan, { what: 'the backdated rate', head, note: undefined, decide: repricingOf })
   ).isNew;
-}
-
-function nameOf({ number, party }: Loan): string {
-  return `loan ${number} of borrower ${formatId(party)}`;
 }

@@ -14,8 +14,9 @@ import { type Agreement, METHODS } from '../schedule/agreement.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import { timingIn } from './agreement.ts';
 import { replay } from './history.ts';
-import { type Reading, settle, stepsAfter } from './settle.ts';
-import type { NewStep, Step } from './steps.ts';
+import { eventsWith, type LoanState } from './loan-state.ts';
+import { settle } from './settle.ts';
+import type { LoanEvent, NewLoanEvent } from './steps.ts';
 
 const START = 19_750;
 const OWN = { ...OwnCode, arrearsContra: 9090, recoveries: 4030 };
@@ -33,7 +34,7 @@ const institution = {
 class Books {
   readonly loan: Loan;
   today = START;
-  steps: Step[] = [];
+  events: LoanEvent[] = [];
   /** The totals have taken so many parts to the income. */
   totals = 0n;
   charged = { through: START - 1, carried: 0n, dropped: 0n };
@@ -47,7 +48,7 @@ class Books {
     const contract = { product: 1, margin: 0, dueDate: 0, firstDay: START, number: 1 };
     this.loan = new Loan(institution, 7n, { ...contract, instalments: timingIn(agreement, false) });
     this.#agreement = agreement;
-    this.present = { terms, revisedOn: 0, amendedOn: 0, backdated: [] };
+    this.present = { terms, rulesV2From: 0, rulesV3From: 0, backdated: [] };
   }
 
   of(name: Parameters<Loan['account']>[0] | keyof typeof OWN): bigint {
@@ -58,45 +59,45 @@ class Books {
     );
   }
 
-  get reading(): Reading {
-    const { loan, today, steps, charged } = this;
+  get state(): LoanState {
+    const { loan, today, events, charged } = this;
     const account = (name: Parameters<Loan['account']>[0]) =>
       ({ id: loan.account(name), debitsPosted: this.of(name), creditsPosted: 0n }) as Account;
     const accruals = this.#overrides.map(({ rate }) => ({ timestamp: 0n, rate }));
-    const version = { number: steps.length, undrawn: account('undrawn') };
+    const version = { number: events.length, undrawn: account('undrawn') };
     const principal = { opening: 0n, movements: this.#movements };
     return {
       ...{ ...this.present, today },
-      history: { loan, agreement: this.#agreement, version, steps, accruals },
+      history: { loan, agreement: this.#agreement, version, events, accruals },
       uncharged: { loan, charged, principal, interestDue: account('interestDue') },
       pricing: { ...loan.contract, overrides: this.#overrides },
       accounts: (['feesDue', 'overdue', 'ownTerms'] as const).map(account),
     };
   }
 
-  get course(): Amortization {
-    const { reading } = this;
-    return replay(reading.history, reading, this.steps, this.today).course;
+  get amortization(): Amortization {
+    const { state } = this;
+    return replay(state.history, state, this.events, this.today).amortization;
   }
 
-  book(decide: (course: Amortization, isBehind: boolean) => NewStep | null): void {
-    const { reading, loan } = this;
-    const settled = settle(reading, decide);
+  book(decide: (amortization: Amortization, isBehind: boolean) => NewLoanEvent | null): void {
+    const { state, loan } = this;
+    const settled = settle(state, decide);
     if (settled instanceof BankError) throw settled;
     if (settled === null) return;
-    const { kind, amount } = settled.step;
+    const { kind, amount } = settled.event;
     if (kind === 'draw')
       this.#post(loan.transfer(2, loan.account('principal'), loan.account('current'), amount));
     if (kind === 'fee')
       this.#post(loan.transfer(3, loan.account('feesDue'), own('feeIncome'), amount));
     for (const transfer of settled.transfers) this.#post(transfer);
-    this.steps = stepsAfter(reading, settled.step);
+    this.events = eventsWith(state, settled.event);
   }
 
   /** Each day has its total, and then the day's work collects if the borrower `pays`. */
   liveTo(day: number, pays: boolean): void {
-    for (let next = this.course.nextDue; this.today < day; ) {
-      const { terms, pricing } = this.reading;
+    for (let next = this.amortization.nextDue; this.today < day; ) {
+      const { terms, pricing } = this.state;
       this.totals += this.of('principal') * costOfDays(terms, pricing, this.today, this.today);
       this.today += 1;
       if (this.today < next && this.of('overdue') + this.of('ownTerms') === 0n) continue;
@@ -201,7 +202,7 @@ function happen(
   books: Books,
   { kind, shift, share, move, ...asked }: Life['events'][number],
 ): void {
-  const { today, steps } = books;
+  const { today, events } = books;
   const day = Math.max(START, today + shift);
   const past = Math.min(day, today);
   if (kind === 'change') {
@@ -249,11 +250,11 @@ function happen(
     books.book(() => ({ kind: 'repricing', day: today, amount: 1n }));
   } else if (kind === 'write-off') {
     books.book(({ payOff }) => ({ kind, day: today, amount: payOff }));
-    expect([books.of('suspense'), books.course.payOff]).toEqual([0n, 0n]);
+    expect([books.of('suspense'), books.amortization.payOff]).toEqual([0n, 0n]);
     books.liveTo(today + Math.abs(shift), false);
-    books.book(() => ({ kind: 'reversal', day: today, amount: BigInt(steps.length) }));
+    books.book(() => ({ kind: 'reversal', day: today, amount: BigInt(events.length) }));
   } else if (kind === 'undo') {
-    const undone = steps[Number(share) % steps.length]!;
+    const undone = events[Number(share) % events.length]!;
     if (!['draw', 'fee', 'reversal', 'repricing'].includes(undone.kind))
       books.book(() => ({ kind: 'reversal', day: undone.day, amount: BigInt(undone.version) }));
   }
@@ -290,20 +291,20 @@ function live({
   // The borrower pays what is overdue, and then the schedule as it is printed.
   const pay = (amount: bigint) =>
     books.book(() => ({ kind: 'repayment', day: books.today, amount }));
-  const isForecast = books.steps.some(({ day }) => day > books.today);
-  pay(books.course.payable);
-  const printed = books.course.finish().filter(({ due }) => due > books.today);
+  const isForecast = books.events.some(({ day }) => day > books.today);
+  pay(books.amortization.payable);
+  const printed = books.amortization.finish().filter(({ due }) => due > books.today);
   for (const [i, { due, principal, interest, paid }] of printed.entries()) {
     // Under `last` an early payment is an extra one.
     const days = rules.early === 'last' || isForecast ? 0 : daysEarly[i % daysEarly.length]!;
     books.liveTo(due - days, false);
     pay(principal + interest - paid);
-    expect(books.course.due).toBe(0n);
+    expect(books.amortization.due).toBe(0n);
   }
   books.liveTo(Math.max(books.today, printed.at(-1)?.due ?? 0) + 1, false);
   pay(0n);
 
-  expect(books.course.payOff).toBe(0n);
+  expect(books.amortization.payOff).toBe(0n);
   const names = [
     'principal',
     'interestDue',

@@ -36,7 +36,7 @@ const KINDS = [
   'refund',
 ] as const;
 
-export interface NewStep {
+export interface NewLoanEvent {
   readonly kind: Exclude<(typeof KINDS)[number], 'checkpoint'>;
   /** The step counts from this day. */
   readonly day: Day;
@@ -66,14 +66,14 @@ const IMPORT_DETAILS = [
 ] as const;
 export type Imported = Readonly<Record<(typeof IMPORT_DETAILS)[number], bigint>>;
 
-export interface Step extends NewStep {
+export interface LoanEvent extends NewLoanEvent {
   /** This is the caller's id of a draw or repayment. Other steps have that of their mark. */
   readonly id: bigint;
   readonly version: number;
   /** The step took the books to the start of this business day, which was open. */
   readonly bookedOn: Day;
   /** The books had version 3 by then. A checkpoint does not say so, and is the same in all versions. */
-  readonly isAmended?: boolean;
+  readonly isV3?: boolean;
   /** A collection that has left the loan on plan lets the next one skip all earlier steps. */
   readonly checkpoint?: Checkpoint & { readonly principalCheck: number };
 }
@@ -82,7 +82,7 @@ export interface Step extends NewStep {
 const FIELDS = { kind: 4, day: 22 } as const;
 const AMOUNT_SHIFT = 26n;
 /** This bit stands beside the day of booking. */
-const AMENDED = 1n << 32n;
+const V3_FLAG = 1n << 32n;
 /** No order has more, but a debt may grow beyond it. */
 export const STEP_AMOUNT_MAX = 2n ** (128n - AMOUNT_SHIFT) - 1n;
 /** `userData64` has the parts that are carried. */
@@ -179,34 +179,34 @@ export function principalCheckOf(principal: bigint): number {
 
 /** A checkpoint that does not fit is left out, which only costs time. */
 export function userDataOfStep(
-  step: Omit<Step, 'id' | 'version'>,
+  event: Omit<LoanEvent, 'id' | 'version'>,
 ): Pick<NewTransfer, 'userData64' | 'userData128'> {
-  const { day, amount, bookedOn, checkpoint } = step;
+  const { day, amount, bookedOn, checkpoint } = event;
   if (checkpoint && (amount | checkpoint.size) >> 40n === 0n && checkpoint.carried >> 64n === 0n) {
     const userData128 = pack(CHECKPOINT_FIELDS, { ...checkpoint, kind: 0, day, amount });
     return { userData128, userData64: checkpoint.carried };
   }
-  const kind = KINDS.indexOf(step.kind);
+  const kind = KINDS.indexOf(event.kind);
   const userData128 = (amount << AMOUNT_SHIFT) | pack(FIELDS, { kind, day });
-  return { userData128, userData64: BigInt(bookedOn) | (step.isAmended ? AMENDED : 0n) };
+  return { userData128, userData64: BigInt(bookedOn) | (event.isV3 ? V3_FLAG : 0n) };
 }
 
 /** `rows` are those of the account for undrawn credit, the oldest first. */
-export function stepsIn(loan: Loan, rows: readonly AccountTransfer[]): Step[] {
-  const steps: Step[] = [];
+export function eventsIn(loan: Loan, rows: readonly AccountTransfer[]): LoanEvent[] {
+  const events: LoanEvent[] = [];
   for (const [i, row] of rows.entries()) {
     // Another program may use the same code.
     if (row.code !== TransferCode.turn || !isDerivedFrom(row.id, loan.openedOn)) continue;
     const head = rows[i - 1];
-    const step = stepOf(row, head?.timestamp === row.timestamp - 1n ? head : undefined);
+    const event = eventOf(row, head?.timestamp === row.timestamp - 1n ? head : undefined);
     const shares = figuresAfter(rows, i, TransferCode.feeShare);
-    if (step.kind === 'import') steps.push({ ...step, imported: importedAfter(rows, i) });
-    else steps.push(shares.length > 0 ? { ...step, shares } : step);
+    if (event.kind === 'import') events.push({ ...event, imported: importedAfter(rows, i) });
+    else events.push(shares.length > 0 ? { ...event, shares } : event);
   }
-  return steps;
+  return events;
 }
 
-function stepOf(mark: AccountTransfer, head: AccountTransfer | undefined): Step {
+function eventOf(mark: AccountTransfer, head: AccountTransfer | undefined): LoanEvent {
   const { id, userData32: version, userData64, userData128 } = mark;
   const kind = KINDS[Number(userData128 & 0xfn)]!;
   if (kind === 'checkpoint') {
@@ -231,23 +231,23 @@ function stepOf(mark: AccountTransfer, head: AccountTransfer | undefined): Step 
     day,
     ...(change && { change }),
     amount: userData128 >> AMOUNT_SHIFT,
-    bookedOn: Number(userData64 % AMENDED),
-    isAmended: userData64 >= AMENDED,
+    bookedOn: Number(userData64 % V3_FLAG),
+    isV3: userData64 >= V3_FLAG,
   };
 }
 
-export function isPayment({ kind }: NewStep): boolean {
+export function isPayment({ kind }: NewLoanEvent): boolean {
   return kind === 'repayment' || kind === 'paid-in repayment' || kind === 'collection';
 }
 
 /** Gives the step that has paid the loan out, here or in another system. */
-export function payoutIn(steps: readonly Step[]): Step | undefined {
-  return steps.find(({ kind }) => kind === 'draw' || kind === 'import');
+export function payoutIn(events: readonly LoanEvent[]): LoanEvent | undefined {
+  return events.find(({ kind }) => kind === 'draw' || kind === 'import');
 }
 
 /** Leaves out the steps that were taken back. */
-export function standingIn(steps: readonly Step[]): Step[] {
-  const reversals = steps.filter(({ kind }) => kind === 'reversal');
+export function eventsInForce(events: readonly LoanEvent[]): LoanEvent[] {
+  const reversals = events.filter(({ kind }) => kind === 'reversal');
   const reversed = new Set(reversals.map(({ amount }) => Number(amount)));
-  return steps.filter(({ version }) => !reversed.has(version));
+  return events.filter(({ version }) => !reversed.has(version));
 }

@@ -1,33 +1,34 @@
 // An instalment is collected when its due day begins, and is on time if its money comes before that day ends.
 import { ArchivedError, availableOf, TransferFlag } from '../../client/index.ts';
+import { min } from '../basics/bigint.ts';
 import { debitBalance, isBanksTransfer, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { asAmended } from '../institution/version.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Share } from '../schedule/fees.ts';
-import { min } from '../schedule/size.ts';
-import { type History, replay } from './history.ts';
-import type { Reading } from './settle.ts';
-import { isPayment, STEP_AMOUNT_MAX, standingIn } from './steps.ts';
+import { hasRulesV3 } from '../schedule/rule-versions.ts';
+import type { History } from './history.ts';
+import { accountIn, amortizationOn, type LoanState } from './loan-state.ts';
+import { eventsInForce, isPayment, STEP_AMOUNT_MAX } from './steps.ts';
 
 export const ACCOUNTS_AT_ONCE = 16;
 
 /** Says for each loan that had an instalment unpaid on this closed due day how much of it had come by its end. */
 export async function timelyMoneyOf(
-  readings: readonly Reading[],
+  states: readonly LoanState[],
   day: Day,
 ): Promise<Map<Loan, bigint>> {
   const money = new Map<Loan, bigint>();
-  await inParallel(readings, ACCOUNTS_AT_ONCE, async (reading) => {
-    const { history } = reading;
+  await inParallel(states, ACCOUNTS_AT_ONCE, async (state) => {
+    const { history } = state;
     if (hasCollectedSince(history, day)) return;
-    const { course } = replay(history, reading, history.steps, day);
-    if (!course.lacksTodays) return;
+    const amortization = amortizationOn(state, day);
+    if (!amortization.isTodaysUnpaid) return;
     // Late charges are not in a hurry, and the money may be another loan's.
-    const wanted = min(course.payable - course.fees.lateOwed, STEP_AMOUNT_MAX);
-    const repaid = standingIn(history.steps)
-      .flatMap((step) => (isPayment(step) && step.shares) || [])
+    const wanted = min(amortization.payable - amortization.fees.lateOwed, STEP_AMOUNT_MAX);
+    const repaid = eventsInForce(history.events)
+      .flatMap((event) => (isPayment(event) && event.shares) || [])
       .reduce((sum, { key, amount }) => (key === day ? sum + amount : sum), 0n);
     const cut = await history.loan.institution.controlRecords.cutOf(day, history.loan.unit);
     const amount = min(wanted, (await balanceAt(history.loan, day, cut)) - repaid);
@@ -40,24 +41,23 @@ export async function timelyMoneyOf(
  * Gives the money that had come by the end of a due day, and that the work of that day is yet to collect.
  * The key is the day.
  */
-export async function uncollectedOf(reading: Reading): Promise<Share | undefined> {
-  const { history, accounts, today } = reading;
-  const { loan, steps } = history;
-  const available = availableOf(accounts.find(({ id }) => id === loan.account('current'))!);
-  const since = replay(history, reading, steps, today).course.unpaidSince ?? today;
+export async function uncollectedOf(state: LoanState): Promise<Share | undefined> {
+  const [{ today }, { loan }] = [state, state.history];
+  const available = availableOf(accountIn(state, 'current')!);
+  const since = amortizationOn(state, today).unpaidSince ?? today;
   if (available === 0n || since === today) return undefined;
-  if (!Number.isFinite((await asAmended(loan.institution, reading)).amendedOn)) return undefined;
+  if (!hasRulesV3(await asAmended(loan.institution, state))) return undefined;
   const worked = (await loan.institution.controlRecords.newest(TransferCode.worked)) ?? 0;
   for (let day = Math.max(since, worked + 1, loan.contract.firstDay); day < today; day += 1) {
-    const amount = (await timelyMoneyOf([reading], day)).get(loan);
+    const amount = (await timelyMoneyOf([state], day)).get(loan);
     if (amount !== undefined) return { key: day, amount: min(amount, available) };
   }
   return undefined;
 }
 
 /** True if a collection has seen the current account since the day's end, and counts for no earlier day. */
-function hasCollectedSince({ steps }: History, day: Day): boolean {
-  return steps.some((one) => one.kind === 'collection' && one.bookedOn > day && one.day >= day);
+function hasCollectedSince({ events }: History, day: Day): boolean {
+  return events.some((one) => one.kind === 'collection' && one.bookedOn > day && one.day >= day);
 }
 
 /** Gives the current account's balance at a closed day's cut, less what loans have taken for that day since. */

@@ -13,7 +13,6 @@ import { type Entry, pageKey } from '../control-records/entries.ts';
 import { recordsIn } from '../control-records/records.ts';
 import { CODE_ROLES, type CodeRole, codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
-import type { Charter } from './charter.ts';
 import type { Institution } from './institution.ts';
 
 /** The books have a class by its place in this list, so new ones go to the end. */
@@ -104,7 +103,10 @@ export async function chartOf(institution: Institution): Promise<Chart> {
 /** Throws `bad_input` if a file would give a code of a deposit product another class than it needs. */
 export async function assertClasses(
   institution: Institution,
-  { terms, chart = [] }: Charter,
+  {
+    terms,
+    chart = [],
+  }: { readonly terms: readonly Terms[]; readonly chart?: readonly ChartCode[] },
 ): Promise<void> {
   const all = [...terms, ...(await institution.present()).terms];
   if (codesIn(all).length === 0) return;

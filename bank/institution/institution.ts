@@ -27,20 +27,20 @@ import { recordsIn } from '../control-records/records.ts';
 import { type SetUp, setUpOf, termsInForce } from '../control-records/set-up.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
 import type { BackdatedRate, Terms } from '../interest/terms.ts';
+import type { RuleDates } from '../schedule/rule-versions.ts';
 
 /** An institution stands so at one moment. */
-export interface Present {
+export interface Present extends RuleDates {
   /** This business day is open, and all before it are closed. */
   readonly today: Day;
   /** The terms of all products ascend by the day from which they hold. */
   readonly terms: readonly Terms[];
-  /** Schedules follow the revised rules from this day on. It is infinite in books before version 2. */
-  readonly revisedOn: Day;
-  /** The rules of version 3 hold from this day on. It is infinite in books before that version. */
-  readonly amendedOn: Day;
   /** In the order of entering. Each loan takes them over by a booking of its own, and `terms` never do. */
   readonly backdated: readonly BackdatedRate[];
 }
+
+/** `Present` as `Institution.present` returns it, with the released names of `rulesV2From` and `rulesV3From`. */
+type ReleasedPresent = Present & { readonly revisedOn: Day; readonly amendedOn: Day };
 
 /** An institution is a ledger with the bank's accounts and a diary. All that it keeps is in there. */
 export class Institution {
@@ -61,7 +61,7 @@ export class Institution {
   #lastClosed: Day | null = null;
   /** `present` has read the diary up to the time before `next`, when `closed` was the last closed day. */
   #followed: { readonly next: bigint; readonly closed: Day | null } | null = null;
-  #present: { readonly present: Present; readonly setUp: SetUp } | null = null;
+  #present: { readonly present: ReleasedPresent; readonly setUp: SetUp } | null = null;
 
   /** Resolves with null if the ledger is no institution. */
   static async find(
@@ -223,7 +223,7 @@ export class Institution {
    * After the first time this takes one call, which reads what the diary has gained. The answer is
    * always fresh, so `isFresh` has no effect.
    */
-  async present(_options: { readonly isFresh?: boolean } = {}): Promise<Present> {
+  async present(_options: { readonly isFresh?: boolean } = {}): Promise<ReleasedPresent> {
     await this.#follow();
     await this.clock.read();
     this.#assertKnown();
@@ -240,8 +240,9 @@ export class Institution {
       version
         ? this.#inForceFrom(Number(version.userData128), version.timestamp, today)
         : Number.POSITIVE_INFINITY;
-    const [revisedOn, amendedOn] = [await dayOf(setUp.revision), await dayOf(setUp.amendment)];
-    const present = { today, ...termsInForce(setUp.entered, inForce), revisedOn, amendedOn };
+    const [v2, v3] = [await dayOf(setUp.revision), await dayOf(setUp.amendment)];
+    const dates = { rulesV2From: v2, rulesV3From: v3, revisedOn: v2, amendedOn: v3 };
+    const present = { today, ...termsInForce(setUp.entered, inForce), ...dates };
     this.#present = { present, setUp };
     return present;
   }

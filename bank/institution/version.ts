@@ -10,6 +10,7 @@ import {
   versionEntry,
 } from '../control-records/entries.ts';
 import { termsOn } from '../interest/terms.ts';
+import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import type { Institution, Present } from './institution.ts';
 
 /** From this cluster version on, the service Bank of every server knows books of version 3. */
@@ -32,6 +33,7 @@ async function enterVersion1(institution: Institution): Promise<void> {
   if (institution.version > 0) return;
   const { client, controlRecords, ledger } = institution;
   const { today } = await institution.present();
+  // Stored ids derive from the names given to `enter` in this file, so these strings must never change.
   await controlRecords.enter(0, 'the guard', [guardEntry(today), ...noticeEntries()]);
   await createSpare(client, 'the account that stops runners of earlier releases', [
     {
@@ -51,6 +53,7 @@ async function enterVersion1(institution: Institution): Promise<void> {
 
 /** Gives the id of the account that stops the work of release 0.2.0. */
 export function guardIdOf({ ledger, secret }: Institution): bigint {
+  // The stored id derives from this string, so it must never change.
   const party = hash('sha256', `${secret}/the guard`, 'buffer').readBigUInt64BE() >> 1n;
   return borrowerAccountId(ledger.number, party, BorrowerCode.principal);
 }
@@ -117,8 +120,8 @@ export async function asAmended<Read extends Present>(
   institution: Institution,
   read: Read,
 ): Promise<Read> {
-  const isComing = !Number.isFinite(read.amendedOn) && (await mayEnterVersion3(institution));
-  return isComing ? { ...read, amendedOn: read.today } : read;
+  const isComing = !hasRulesV3(read) && (await mayEnterVersion3(institution));
+  return isComing ? { ...read, rulesV3From: read.today } : read;
 }
 
 /** True if some terms have late charges, or will lower the rate of loans. */

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { daysFrom, parseDay, partsOf } from '../basics/dates.ts';
 import { endOfCharge, interestOf, rounded, UNIT_PARTS } from './accrual.ts';
-import { courseOf, type LoanEvent } from './as-if.ts';
+import { courseOf, type LineEvent } from './as-if.ts';
 import { DAY_COUNTS } from './day-count.ts';
 import { DEBTS, type Terms } from './terms.ts';
 
@@ -29,7 +29,7 @@ describe('a published loan of 240,000 at 8.25 %', () => {
       .slice(0, months);
     // The last payment takes what is left.
     const payments = dueDays.map(
-      (one, i): LoanEvent => ({
+      (one, i): LineEvent => ({
         day: one,
         kind: 'repayment',
         amount: i < months - 1 ? monthly : 2n * monthly,

@@ -3,7 +3,7 @@ import { costOfDays, dueDatesOn, type Pricing, rounded } from './accrual.ts';
 import { allocate, DEBTS, type Debt, roundingOn, type Terms, termsOn } from './terms.ts';
 
 /** A borrower has done this, or had it done, on a day. Below 0, all but a repayment lower that debt alone. */
-export interface LoanEvent {
+export interface LineEvent {
   readonly day: Day;
   readonly kind: 'draw' | 'fee' | 'interest' | 'repayment';
   readonly amount: bigint;
@@ -22,7 +22,7 @@ export interface Course {
 export function courseOf(
   terms: readonly Terms[],
   pricing: Pricing,
-  events: readonly LoanEvent[],
+  events: readonly LineEvent[],
   first: Day,
   last: Day,
 ): Course {

@@ -2,23 +2,9 @@ import { type Day, partsOf } from '../basics/dates.ts';
 import { divide, type Principal, UNIT_PARTS } from './accrual.ts';
 import { partsBetween } from './day-count.ts';
 import type { DepositRules, Tier } from './deposit-rules.ts';
-import { type Renewal, termOn } from './deposit-term.ts';
+import { type DepositContract, termOn } from './deposit-term.ts';
 import { dueDay, indexOn, type Timing } from './periods.ts';
 import { type Terms, termsOn } from './terms.ts';
-
-/** What a deposit was opened with. */
-export interface DepositContract {
-  readonly product: number;
-  /** This is the first day that earns interest here. */
-  readonly firstDay: Day;
-  /** Only an imported deposit has this: the day on which it, or its term, began in the other system. */
-  readonly start?: Day;
-  /** The first term ends on this day. Unless the deposit renews, it is paid out and earns nothing then. Savings have null. */
-  readonly maturity: Day | null;
-  /** The first term has this yearly rate, in millionths, in place of the product's rates. */
-  readonly fixedRate: number | null;
-  readonly renew?: Renewal;
-}
 
 /** A product has these rules on a day, whose length is in parts of a year. */
 interface ProductDay {

@@ -1,12 +1,25 @@
 // A renewal books nothing of its own. The days of each term follow from the first one, and its rate from
 // the product's terms, so the daily totals and all runners agree however late the work is done.
 import { type Day, partsOf } from '../basics/dates.ts';
-import type { DepositContract } from './deposit-interest.ts';
 import { dueDay, indexOn, type Timing } from './periods.ts';
 
 /** A deposit renews with its interest, or without. Its account keeps the places in this list. */
 export const RENEWALS = ['all', 'principal'] as const;
 export type Renewal = (typeof RENEWALS)[number];
+
+/** What a deposit was opened with. */
+export interface DepositContract {
+  readonly product: number;
+  /** This is the first day that earns interest here. */
+  readonly firstDay: Day;
+  /** Only an imported deposit has this: the day on which it, or its term, began in the other system. */
+  readonly start?: Day;
+  /** The first term ends on this day. Unless the deposit renews, it is paid out and earns nothing then. Savings have null. */
+  readonly maturity: Day | null;
+  /** The first term has this yearly rate, in millionths, in place of the product's rates. */
+  readonly fixedRate: number | null;
+  readonly renew?: Renewal;
+}
 
 /** A deposit that renews has one term after the other. Any other has one, which for savings has no end. */
 export interface Term {

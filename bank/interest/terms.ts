@@ -1,3 +1,4 @@
+import { min } from '../basics/bigint.ts';
 import type { Day } from '../basics/dates.ts';
 import type { DayCount } from './day-count.ts';
 import type { DepositRules } from './deposit-rules.ts';
@@ -14,6 +15,8 @@ export const EARLY = ['next', 'last'] as const;
 
 export type Rounding = (typeof ROUNDINGS)[number];
 export type Debt = (typeof DEBTS)[number];
+/** An amount for each of a loan's debts, in minor units. */
+export type Debts = Record<Debt, bigint>;
 
 /** A rate is in millionths a year, so this is 1,000 %. It may be as far below 0. */
 export const RATE_MAX = 10_000_000;
@@ -91,15 +94,11 @@ export function roundingOn(all: readonly Terms[], product: number, day: Day): Ro
 }
 
 /** Shares an amount out among debts. What is left over is in no part. */
-export function allocate(
-  amount: bigint,
-  owed: Readonly<Record<Debt, bigint>>,
-  order: readonly Debt[],
-): Record<Debt, bigint> {
+export function allocate(amount: bigint, owed: Readonly<Debts>, order: readonly Debt[]): Debts {
   const paid = { fees: 0n, interest: 0n, principal: 0n };
   let left = amount;
   for (const debt of order) {
-    paid[debt] = owed[debt] < left ? owed[debt] : left;
+    paid[debt] = min(owed[debt], left);
     left -= paid[debt];
   }
   return paid;

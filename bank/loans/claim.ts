@@ -12,6 +12,7 @@ import { debitBalance, LaterBorrowerCode, TransferCode } from '../basics/chart.t
 import { createSpare } from '../basics/create-accounts.ts';
 import { BankError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
+import { nameOf } from './loan.ts';
 
 // A loan that is written off leaves the balance sheet, and the borrower still owes the money. That
 // claim stands on a memo account, from which recoveries take it. If the write-off is undone, a hold
@@ -47,7 +48,7 @@ export async function refusalToUndo(loan: Loan, claim: bigint | null): Promise<B
   if (claim === null)
     return new BankError(
       'order_unknown',
-      `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is not written off; name the order that is to be undone`,
+      `loan: ${nameOf(loan)} is not written off; name the order that is to be undone`,
     );
   const recovered = (await amountWrittenOff(loan)) - claim;
   if (recovered === 0n) return null;
@@ -60,7 +61,7 @@ export async function refusalToUndo(loan: Loan, claim: bigint | null): Promise<B
 export function writtenOff(loan: Loan, what: string): BankError {
   return new BankError(
     'written_off',
-    `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is written off, so ${what} is not possible; only a repayment is, which counts as a recovery, and the reversal of a recovery; 'evenkeel loan undo' takes back a write-off that was a mistake`,
+    `loan: ${nameOf(loan)} is written off, so ${what} is not possible; only a repayment is, which counts as a recovery, and the reversal of a recovery; 'evenkeel loan undo' takes back a write-off that was a mistake`,
   );
 }
 

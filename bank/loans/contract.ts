@@ -1,5 +1,6 @@
+import assert from 'node:assert/strict';
 import type { Account } from '../../client/index.ts';
-import { pack, unpack } from '../basics/bits.ts';
+import { type Layout, pack, unpack } from '../basics/bits.ts';
 import { LOAN_NUMBER_MAX } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
 import { GUARD_PRODUCT } from '../control-records/entries.ts';
@@ -30,11 +31,15 @@ export interface Contract extends Pricing {
 
 export type UserData = Pick<Account, 'userData32' | 'userData64' | 'userData128'>;
 
-/** `isOnFormerFirstDay` says that the loan was opened on a former first day when that day came. */
-const FIRST_FIELDS = { firstDay: 32, dueDate: 8, isOnFormerFirstDay: 1 } as const;
-const LATER_SHIFT = 41n;
-/** A credit line has the count 0. */
-const LATER_FIELDS = {
+/**
+ * Bit layout of a contract in `userData128`, from the lowest bit on. It uses 127 of the 128 bits. It is a
+ * stored format: never move or resize a field. The fields from `count` to `lateDates` are 0 for a credit line.
+ */
+export const CONTRACT_LAYOUT = checkedLayout(128, {
+  firstDay: 32,
+  dueDate: 8,
+  /** 1 if `firstDay` is a first day that the institution has since corrected, but the loan was really opened on it. */
+  isOnFormerFirstDay: 1,
   number: 10,
   hasSpareCurrent: 1,
   count: 10,
@@ -44,20 +49,19 @@ const LATER_FIELDS = {
   dayCount: 4,
   isFixed: 1,
   firstDue: 22,
-  /** The day of the month is this much later than the date of `firstDue`. */
+  /** Days by which `dayOfMonth` exceeds the date of `firstDue`, whose month is too short for it. */
   lateDates: 2,
   isImported: 1,
-} as const;
-const NO_INSTALMENTS = {
-  count: 0,
-  start: 0,
-  every: 0,
-  step: 0,
-  dayCount: 0,
-  isFixed: 0,
-  firstDue: 0,
-  lateDates: 0,
-};
+});
+const ALL_ZERO = unpack(CONTRACT_LAYOUT, 0n);
+
+/** Returns `layout`, or throws if its fields need more than `bits` together, or one is too wide for a number. */
+export function checkedLayout<Field extends string>(bits: number, layout: Layout<Field>) {
+  const widths = Object.values<number>(layout);
+  assert(widths.reduce((a, b) => a + b) <= bits, `the fields fit into ${bits} bits`);
+  assert(Math.min(...widths) >= 1 && Math.max(...widths) <= 53, 'a field has 1 to 53 bits');
+  return layout;
+}
 
 /** Earlier releases would misread such a contract. */
 export function needsGuard({ margin, dueDate, number = 0 }: Omit<Contract, 'firstDay'>): boolean {
@@ -65,13 +69,8 @@ export function needsGuard({ margin, dueDate, number = 0 }: Omit<Contract, 'firs
 }
 
 /** False for user data that no release has written. */
-export function isContract({
-  margin,
-  dueDate,
-  firstDay,
-  number = 0,
-  instalments,
-}: Contract): boolean {
+export function isContract(contract: Contract): boolean {
+  const { margin, dueDate, firstDay, number = 0, instalments } = contract;
   if (Math.abs(margin) > RATE_MAX || firstDay < 1 || firstDay > LAST_DAY) return false;
   if (number > LOAN_NUMBER_MAX) return false;
   if (instalments === undefined) return dueDate >= 1 && dueDate <= DUE_DATE_MAX;
@@ -79,33 +78,23 @@ export function isContract({
 }
 
 export function userDataOfContract(contract: Contract, isOnFormerFirstDay: boolean): UserData {
-  const {
-    product,
-    margin,
-    number = 0,
-    hasSpareCurrent = false,
-    isImported = false,
-    instalments,
-  } = contract;
+  const { product, margin, firstDay, dueDate, instalments } = contract;
+  const { number = 0, hasSpareCurrent = false, isImported = false } = contract;
   const isGuarded = needsGuard(contract);
-  const timing =
-    instalments === undefined
-      ? NO_INSTALMENTS
-      : {
-          ...instalments,
-          step: STEPS.indexOf(instalments.step),
-          dayCount: DAY_COUNTS.indexOf(instalments.dayCount),
-          firstDue: instalments.firstDue ?? 0,
-          lateDates: instalments.dayOfMonth
-            ? instalments.dayOfMonth - partsOf(instalments.firstDue!).date
-            : 0,
-        };
+  const timing = instalments && {
+    ...instalments,
+    step: STEPS.indexOf(instalments.step),
+    dayCount: DAY_COUNTS.indexOf(instalments.dayCount),
+    firstDue: instalments.firstDue ?? 0,
+    lateDates: instalments.dayOfMonth
+      ? instalments.dayOfMonth - partsOf(instalments.firstDue!).date
+      : 0,
+  };
+  const common = { firstDay, dueDate, isOnFormerFirstDay, number, hasSpareCurrent, isImported };
   return {
     userData32: isGuarded ? GUARD_PRODUCT : product,
     userData64: (BigInt(isGuarded ? product : 0) << 32n) | BigInt.asUintN(32, BigInt(margin)),
-    userData128:
-      (pack(LATER_FIELDS, { number, hasSpareCurrent, isImported, ...timing }) << LATER_SHIFT) |
-      pack(FIRST_FIELDS, { ...contract, isOnFormerFirstDay }),
+    userData128: pack(CONTRACT_LAYOUT, { ...ALL_ZERO, ...common, ...timing }),
   };
 }
 
@@ -113,38 +102,22 @@ export function contractIn({ userData32, userData64, userData128 }: UserData): {
   contract: Contract;
   isOnFormerFirstDay: boolean;
 } {
-  const { firstDay, dueDate, isOnFormerFirstDay } = unpack(FIRST_FIELDS, userData128);
-  const later = userData128 >> LATER_SHIFT;
+  const fields = unpack(CONTRACT_LAYOUT, userData128);
+  const { firstDay, dueDate, number, count, start, every, firstDue, lateDates } = fields;
+  const hasSpareCurrent = fields.hasSpareCurrent !== 0;
+  const instalments = count > 0 && {
+    ...{ count, start, every, step: STEPS[fields.step]!, dayCount: DAY_COUNTS[fields.dayCount]! },
+    isFixed: fields.isFixed !== 0,
+    ...(firstDue > 0 && { firstDue }),
+    ...(lateDates > 0 && { dayOfMonth: partsOf(firstDue).date + lateDates }),
+  };
   const contract = {
     product: userData32 === GUARD_PRODUCT ? Number(userData64 >> 32n) : userData32,
     margin: Number(BigInt.asIntN(32, userData64)),
     firstDay,
     dueDate,
-    ...(later !== 0n && laterFieldsIn(later)),
+    ...((number > 0 || hasSpareCurrent) && { number, hasSpareCurrent }),
+    ...(instalments && { instalments, ...(fields.isImported !== 0 && { isImported: true }) }),
   };
-  return { contract, isOnFormerFirstDay: isOnFormerFirstDay !== 0 };
-}
-
-function laterFieldsIn(packed: bigint): Partial<Contract> {
-  const fields = unpack(LATER_FIELDS, packed);
-  const { number, count, start, every, firstDue, lateDates } = fields;
-  const hasSpareCurrent = fields.hasSpareCurrent !== 0;
-  if (count === 0) return { number, hasSpareCurrent };
-  const [step, dayCount] = [STEPS[fields.step]!, DAY_COUNTS[fields.dayCount]!];
-  const instalments = {
-    count,
-    start,
-    every,
-    step,
-    dayCount,
-    isFixed: fields.isFixed !== 0,
-    ...(firstDue > 0 && { firstDue }),
-    ...(lateDates > 0 && { dayOfMonth: partsOf(firstDue).date + lateDates }),
-  };
-  return {
-    number,
-    hasSpareCurrent,
-    instalments,
-    ...(fields.isImported !== 0 && { isImported: true }),
-  };
+  return { contract, isOnFormerFirstDay: fields.isOnFormerFirstDay !== 0 };
 }

@@ -3,12 +3,12 @@ import { type AccountTransfer, TransferFlag } from '../../client/index.ts';
 import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
-import type { LoanEvent } from '../interest/as-if.ts';
+import type { LineEvent } from '../interest/as-if.ts';
 import { DEBTS, type Debt } from '../interest/terms.ts';
 import { isCharge } from './charged.ts';
 import { ACCOUNT_OF_DEBT, isCorrection, type Loan } from './loan.ts';
 
-export interface CreditLineEvent extends LoanEvent {
+export interface CreditLineEvent extends LineEvent {
   /** Another program has changed the principal, and not the credit that is left. */
   readonly isForeign?: boolean;
   /** Repayments and corrections have this. */

@@ -1,4 +1,5 @@
 import type { NewTransfer } from '../../client/index.ts';
+import { max } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { costOfDays, rounded } from '../interest/accrual.ts';
@@ -25,21 +26,20 @@ export function differenceOf(
     ...loan.transfer(TransferCode.correction, accountId, institution.own('corrections'), amount),
     userData32: day,
   });
-  const atLeast = (amount: bigint, least: bigint) => (amount < least ? least : amount);
   // Transfers beside the bank's own may have left less than the two courses reckon with.
   const gaps = is.principals.map((principal, i) => principal - was.principals[i]!);
-  const principal = atLeast(gaps.at(-1)!, -owed.principal);
+  const principal = max(gaps.at(-1)!, -owed.principal);
   const steps = gaps
     .with(-1, principal)
     .map((gap, i) => ({ amount: gap - (gaps[i - 1] ?? 0n), day: contract.firstDay + i }));
-  const fees = atLeast(was.paid.fees - is.paid.fees, -owed.fees);
+  const fees = max(was.paid.fees - is.paid.fees, -owed.fees);
   const parts = steps.reduce(
     (sum, { amount, day }) => sum + amount * costOfDays(terms, contract, day, today - 1),
     unchargedParts,
   );
   const rounding = roundingOn(terms, contract.product, today);
-  const charged = atLeast(rounded(parts, rounding).amount, 0n);
-  const interest = atLeast(was.paid.interest - is.paid.interest, -owed.interest - charged);
+  const charged = max(rounded(parts, rounding).amount, 0n);
+  const interest = max(was.paid.interest - is.paid.interest, -owed.interest - charged);
   const transfers = [
     // The principal must never go below 0 on the way.
     ...steps

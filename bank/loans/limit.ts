@@ -17,7 +17,7 @@ import {
   type Receipt,
   withNote,
 } from './order.ts';
-import { markOf, nextVersion, sendAsVersion, untilBooked } from './version.ts';
+import { markOf, nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from './version.ts';
 
 export interface NewLimit {
   /** The same id again changes nothing, also after a later change. */
@@ -63,10 +63,10 @@ export async function setLimitOfLine(
       version,
       note ? withNote(loan, transfers, note, await loan.institution.today()) : transfers,
     );
-    if (results === null) return null;
+    if (results === READ_AGAIN) return READ_AGAIN;
     const { status, timestamp } = results[0]!;
     if (isTaken(status)) return bookedBefore(loan, head, note);
-    return isWithinLimits(what, id, results) ? { isNew: true, timestamp } : null;
+    return isWithinLimits(what, id, results) ? { isNew: true, timestamp } : READ_AGAIN;
   });
   return { isNew, day: await dayOfBooking(loan.institution, loan.unit, timestamp) };
 }

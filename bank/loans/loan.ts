@@ -270,6 +270,11 @@ export function isCorrection({ institution }: Bearer, row: AccountTransfer): boo
   );
 }
 
+/** Returns how error messages name a loan: "loan 2 of borrower 7". */
+export function nameOf({ number, party }: Loan): string {
+  return `loan ${number} of borrower ${formatId(party)}`;
+}
+
 export function assertAmount(field: string, amount: bigint): void {
   if (amount <= 0n) throw new BankError('bad_input', `${field}: must be more than 0`);
   if (amount > AMOUNT_MAX)

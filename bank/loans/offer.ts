@@ -23,7 +23,14 @@ import {
   withNote,
 } from './order.ts';
 import { type Recent, readRecent } from './recent.ts';
-import { markOf, nextVersion, sendAsVersion, untilBooked, type Version } from './version.ts';
+import {
+  markOf,
+  nextVersion,
+  READ_AGAIN,
+  sendAsVersion,
+  untilBooked,
+  type Version,
+} from './version.ts';
 
 export interface Repayment extends Order {
   /** The amount is paid in from the institution's cash first. Without this it must be on the current account. */
@@ -98,7 +105,7 @@ async function tryOffer(
   offer: Offer,
   reading: Reading,
   isFirst: boolean,
-): Promise<BookedOrder | null> {
+): Promise<BookedOrder | typeof READ_AGAIN> {
   const { what, head, note } = offer;
   const { version, present, recent } = reading;
   const { today, terms } = present;
@@ -107,7 +114,8 @@ async function tryOffer(
   const refuse = async (error: BankError, read: LoanBalances) => {
     if (await isIdBooked(loan, head)) return bookedBefore(loan, head, note);
     const [now, { number }] = await Promise.all([loan.unreserved(), nextVersion(loan)]);
-    if (number !== version.number || DEBTS.some((debt) => now[debt] !== read[debt])) return null;
+    if (number !== version.number || DEBTS.some((debt) => now[debt] !== read[debt]))
+      return READ_AGAIN;
     throw error;
   };
   const isRepayment = head.code % NUMBERED_CODES === TransferCode.repayment;
@@ -116,7 +124,7 @@ async function tryOffer(
   const graceMs = isRepayment ? GRACE_MS : 0;
   const stale = staleDay(loan.institution, today, what, graceMs);
   if (stale !== null) return refuse(stale, recent.balances);
-  if (recent.charged.through >= today) return null;
+  if (recent.charged.through >= today) return READ_AGAIN;
   const charges = chargesDue(recent, today - 1, terms);
   const { carried } = charges.at(-1)?.next ?? recent.charged;
   const unchargedParts = carried + correctedOn(terms, loan.contract, recent.principal, today);
@@ -151,19 +159,19 @@ async function send(
   { version, present, recent }: Reading,
   plain: readonly NewTransfer[],
   charging: readonly NewTransfer[],
-): Promise<BookedOrder | null> {
+): Promise<BookedOrder | typeof READ_AGAIN> {
   await createMemoAccounts(loan, plain, recent.accounts);
   const valueDay = day ?? businessDay(loan.institution, present.today);
   const transfers = withNote(loan, plain, note, valueDay);
   // At the head of the chain, somebody else's charge would be taken for the whole chain.
   const all = transfers.toSpliced(1, 0, ...charging);
   const results = await sendAsVersion(loan, version, all);
-  if (results === null) return null;
+  if (results === READ_AGAIN) return READ_AGAIN;
   const { status, timestamp } = results[0]!;
   if (isTaken(status)) return bookedBefore(loan, head, note);
   const isChargeRefused = results
     .slice(1, 1 + charging.length)
     .some((one) => !['created', 'linked_event_failed'].includes(one.status));
-  if (isChargeRefused || !isWithinLimits(what, head.id, results)) return null;
+  if (isChargeRefused || !isWithinLimits(what, head.id, results)) return READ_AGAIN;
   return { isNew: true, timestamp, transfers };
 }

@@ -38,6 +38,9 @@ export interface Receipt {
   readonly day: Day;
 }
 
+/** The receipt of a waiver, refund or reversal, with its amount in minor units. */
+export type AmountReceipt = Receipt & { readonly amount: bigint };
+
 export interface BookedOrder {
   readonly isNew: boolean;
   /** The head was booked at this time. */

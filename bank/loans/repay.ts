@@ -1,4 +1,6 @@
+import assert from 'node:assert/strict';
 import type { NewTransfer } from '../../client/index.ts';
+import { max, sum } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { rounded } from '../interest/accrual.ts';
@@ -46,14 +48,17 @@ function paymentsOf(
   { id, amount }: Repayment,
   { terms, today, owed, credit, unchargedParts }: Basis,
 ): NewTransfer[] {
+  assert(amount > 0n && credit.claim === null, 'a repayment has an amount, and is no recovery');
   const { product } = loan.contract;
   const order = termsOn(terms, product, today)?.repayment ?? DEBTS;
   const rounding = roundingOn(terms, product, today);
   // Today's corrections may have made some of the charged interest undue, which only a later charge
   // takes off. A repayment that paid it would leave as much more principal to cost interest.
   const undue = unchargedParts < 0n ? -rounded(unchargedParts, rounding).amount : 0n;
-  const interest = owed.interest < undue ? 0n : owed.interest - undue;
-  const paid = allocate(amount, { ...owed, interest }, order);
+  const open = { ...owed, interest: max(0n, owed.interest - undue) };
+  const paid = allocate(amount, open, order);
+  assert(sum(Object.values(paid)) <= amount, 'no more is taken than was offered');
+  assert(!DEBTS.some((debt) => paid[debt] > open[debt]), 'no debt is overpaid');
   return [
     ...order.map((debt) =>
       loan.transfer(

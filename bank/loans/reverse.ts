@@ -16,7 +16,7 @@ import {
 import { differenceOf } from './difference.ts';
 import type { Loan } from './loan.ts';
 import { type Basis, bookOffer, numbered } from './offer.ts';
-import type { OrderNote, Receipt } from './order.ts';
+import type { AmountReceipt, OrderNote } from './order.ts';
 import { repriceLine } from './reprice.ts';
 
 export interface Reversal {
@@ -29,7 +29,7 @@ export interface Reversal {
 export async function reverseOnLine(
   loan: Loan,
   { id, repaymentId, note }: Reversal,
-): Promise<Receipt & { readonly amount: bigint }> {
+): Promise<AmountReceipt> {
   const { day, amount, paidIn, timestamp } = await findRepayment(loan, repaymentId);
   const { claim } = await readCredit(loan);
   const recovered = claim === null ? null : await recoveredAt(loan, timestamp);

@@ -12,6 +12,9 @@ import type { Loan } from './loan.ts';
 /** A chain is made anew this often if others change the loan between its read and its booking. */
 const TRIES_MAX = 64;
 
+/** The result of an attempt that must be repeated from its reads, because they are out of date. */
+export const READ_AGAIN = null;
+
 export interface Version {
   readonly number: number;
   /** The versions are booked on this account. */
@@ -43,9 +46,9 @@ export async function sendAsVersion(
   version: Version,
   transfers: readonly NewTransfer[],
   mark = markOf(loan, version),
-): Promise<readonly TransferResult[] | null> {
+): Promise<readonly TransferResult[] | typeof READ_AGAIN> {
   const results = await sendMark(loan, version, transfers.toSpliced(1, 0, mark), 1);
-  return results[1]!.status.startsWith('exists') ? null : results.toSpliced(1, 1);
+  return results[1]!.status.startsWith('exists') ? READ_AGAIN : results.toSpliced(1, 1);
 }
 
 /** Sends a chain whose member `at` is the version's mark. */
@@ -72,11 +75,11 @@ function onceOf(loan: Loan, { number, undrawn: { id: account } }: Version): Once
 /** Repeats an attempt for as long as it gives null, which says that others have changed the loan. */
 export async function untilBooked<Result>(
   what: string,
-  attempt: (isFirst: boolean) => Promise<Result | null>,
+  attempt: (isFirst: boolean) => Promise<Result | typeof READ_AGAIN>,
 ): Promise<Result> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const result = await attempt(tries === 0);
-    if (result !== null) return result;
+    if (result !== READ_AGAIN) return result;
   }
   throw new BusyError(`others kept changing the loan, so ${what} was not booked; ask again`);
 }

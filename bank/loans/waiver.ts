@@ -8,7 +8,8 @@ import { needVersion2, needVersion3 } from '../institution/version.ts';
 import { DEBTS } from '../interest/terms.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import { type Basis, bookOffer, type Offer } from './offer.ts';
-import { type OrderNote, type Receipt, recordOf } from './order.ts';
+import type { AmountReceipt } from './order.ts';
+import { type OrderNote, recordOf } from './order.ts';
 
 export interface Waiver {
   readonly id: bigint;
@@ -84,10 +85,7 @@ export function amountToWaive(
 }
 
 /** Charges the interest of all closed days first. */
-export async function waiveOnLine(
-  loan: Loan,
-  waiver: Waiver,
-): Promise<Receipt & { readonly amount: bigint }> {
+export async function waiveOnLine(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
   const { institution } = loan;
   const { id, debt, note } = waiver;
   const sequel = async ({ owed }: Basis) => {
@@ -105,10 +103,7 @@ export async function waiveOnLine(
 }
 
 /** A credit line has no late charges, so none of its fees ever goes away, and they need no names. */
-export function refundOnLine(
-  loan: Loan,
-  refund: FeeRefund,
-): Promise<Receipt & { readonly amount: bigint }> {
+export function refundOnLine(loan: Loan, refund: FeeRefund): Promise<AmountReceipt> {
   const { institution } = loan;
   const sequel = async () => {
     const payers = [loan.account('current'), institution.own('corrections')];
@@ -128,11 +123,7 @@ export function refundOnLine(
 }
 
 /** Books an offer, and reads how much of the debt it has given up. */
-async function bookRelief(
-  loan: Loan,
-  debt: Waiver['debt'],
-  offer: Offer,
-): Promise<Receipt & { readonly amount: bigint }> {
+async function bookRelief(loan: Loan, debt: Waiver['debt'], offer: Offer): Promise<AmountReceipt> {
   const { institution } = loan;
   const { isNew, timestamp, today } = await bookOffer(loan, offer);
   const query = { code: TransferCode.waived, from: timestamp };

@@ -16,10 +16,10 @@ import {
   TransferFlag,
   voidOf,
 } from '../../client/index.ts';
+import { min } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Principal } from '../interest/accrual.ts';
-import { min } from '../schedule/size.ts';
 import { otherOf, seenBy } from '../statements/rows.ts';
 
 /**

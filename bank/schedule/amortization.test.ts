@@ -31,14 +31,14 @@ it.each([
     repayment: ['fees', 'interest', 'principal'],
     early: 'next',
   };
-  const course = new Amortization(
+  const amortization = new Amortization(
     agreement,
     [{ from: 0, rate: parseRate('rate', '9.4822%') }],
     day(start),
     lent,
   );
   expect(
-    course
+    amortization
       .finish()
       .map(({ principal, interest }) => `${principal}+${interest}`)
       .join(' '),
@@ -66,16 +66,16 @@ describe('published loans', () => {
       const rates = [{ day: 0, rate }, ...before].flatMap((one) =>
         one.rate === undefined ? [] : { from: one.day, rate: parseRate('rate', one.rate) },
       );
-      const course = new Amortization(agreement, rates, day(start), BigInt(principal));
+      const amortization = new Amortization(agreement, rates, day(start), BigInt(principal));
       const payments = before
         .filter(({ pay, id }) => pay !== undefined && !before.some(({ reverse }) => reverse === id))
         .map(({ day, pay }) => {
-          course.advanceTo(day);
-          return { day, amount: BigInt(pay!), ...course.pay(BigInt(pay!)) };
+          amortization.advanceTo(day);
+          return { day, amount: BigInt(pay!), ...amortization.pay(BigInt(pay!)) };
         });
-      course.advanceTo(day(step.on));
-      const { payOff } = course;
-      expect(figuresOf(course.finish(), payments, payOff)).toMatchObject(step.expect);
+      amortization.advanceTo(day(step.on));
+      const { payOff } = amortization;
+      expect(figuresOf(amortization.finish(), payments, payOff)).toMatchObject(step.expect);
     }
   });
 });
@@ -124,27 +124,29 @@ it('shares out the whole principal, and ends with the pay-off, whatever is paid 
     payments,
     (agreement, rates, principal, payments) => {
       const run = () => {
-        const course = new Amortization(agreement, rates, agreement.start, principal);
+        const amortization = new Amortization(agreement, rates, agreement.start, principal);
         let today = agreement.start;
         for (const [gap, amount, isFee] of payments) {
           today += gap;
-          course.advanceTo(today);
-          if (isFee) course.chargeFee(amount / 50n);
-          const { payOff } = course;
-          const paid = sum(Object.values(course.pay(amount)));
-          expect([paid, course.payOff]).toEqual(
+          amortization.advanceTo(today);
+          if (isFee) amortization.chargeFee(amount / 50n);
+          const { payOff } = amortization;
+          const paid = sum(Object.values(amortization.pay(amount)));
+          expect([paid, amortization.payOff]).toEqual(
             amount < payOff ? [amount, payOff - amount] : [payOff, 0n],
           );
           expect(
-            [...Object.values(course.owed), course.running, course.due].every((one) => one >= 0n),
+            [...Object.values(amortization.owed), amortization.running, amortization.due].every(
+              (one) => one >= 0n,
+            ),
           ).toBe(true);
-          expect(course.unpaidSince === null).toBe(course.due === 0n);
+          expect(amortization.unpaidSince === null).toBe(amortization.due === 0n);
         }
-        return { course, today };
+        return { amortization, today };
       };
-      const { course } = run();
-      const paid = course.paid.interest + course.paid.principal;
-      const rows = course.finish();
+      const { amortization } = run();
+      const paid = amortization.paid.interest + amortization.paid.principal;
+      const rows = amortization.finish();
       expect(sum(rows.map((row) => row.principal))).toBe(principal);
       expect(sum(rows.map((row) => row.paid))).toBe(paid);
       for (const row of rows) {
@@ -152,9 +154,9 @@ it('shares out the whole principal, and ends with the pay-off, whatever is paid 
         expect(row.paid).toBeLessThanOrEqual(row.principal + row.interest);
       }
       const ended = run();
-      ended.course.pay(ended.course.payOff);
-      ended.course.advanceTo(ended.today + 2_000);
-      expect([ended.course.payOff, ended.course.due]).toEqual([0n, 0n]);
+      ended.amortization.pay(ended.amortization.payOff);
+      ended.amortization.advanceTo(ended.today + 2_000);
+      expect([ended.amortization.payOff, ended.amortization.due]).toEqual([0n, 0n]);
     },
   );
   fc.assert(holds, { numRuns: 400 });
@@ -166,7 +168,7 @@ it('goes on from a checkpoint as it does from the payout', () => {
     let resumed = new Amortization(agreement, rates, agreement.start, principal);
     for (let number = 1; number <= agreement.count; number += 1) {
       const due = dueDay(agreement, number);
-      for (const course of [whole, resumed]) course.advanceTo(due);
+      for (const amortization of [whole, resumed]) amortization.advanceTo(due);
       expect(resumed.pay(resumed.due)).toEqual(whole.pay(whole.due));
       const { checkpoint, owed } = resumed;
       if (checkpoint !== null)
@@ -177,8 +179,8 @@ it('goes on from a checkpoint as it does from the payout', () => {
   fc.assert(holds, { numRuns: 300 });
 });
 
-const sizesIn = (course: Amortization) =>
-  course.finish().map((row) => row.principal + row.interest);
+const sizesIn = (amortization: Amortization) =>
+  amortization.finish().map((row) => row.principal + row.interest);
 
 it('lets no borrower fall behind who pays the printed instalments early', () => {
   const habits = fc.array(fc.tuple(fc.nat(100), fc.integer({ min: 1, max: 4 })), {
@@ -198,13 +200,13 @@ it('lets no borrower fall behind who pays the printed instalments early', () => 
       const rates = agreement.method === 'equal-principal' ? allRates : allRates.filter(isKnown);
       const made: [number, bigint][] = [];
       const courseOn = (today: number) => {
-        const course = new Amortization(agreement, rates, agreement.start, principal);
+        const amortization = new Amortization(agreement, rates, agreement.start, principal);
         for (const [on, amount] of made.filter(([on]) => on <= today)) {
-          course.advanceTo(on);
-          course.pay(amount);
+          amortization.advanceTo(on);
+          amortization.pay(amount);
         }
-        course.advanceTo(today);
-        return course;
+        amortization.advanceTo(today);
+        return amortization;
       };
       let today = agreement.start;
       for (let paid = 0; paid < agreement.count; ) {
@@ -229,8 +231,12 @@ describe('a long loan', () => {
     principal: fc.oneof(fc.bigInt(1_000_00n, 9_000_00n), fc.bigInt(9_000_00n, 10n ** 12n)),
   });
   /** Gives what should be equal in the instalments from this one on, without the balloon. */
-  const partsOf = (course: Amortization, { method, balloon, count }: Agreement, first: number) =>
-    course
+  const partsOf = (
+    amortization: Amortization,
+    { method, balloon, count }: Agreement,
+    first: number,
+  ) =>
+    amortization
       .finish()
       .map((row) => row.principal + (method === 'equal-principal' ? 0n : row.interest))
       .map((size, i) => (i === count - 1 ? size - balloon : size))
@@ -243,8 +249,13 @@ describe('a long loan', () => {
   it('has no instalment of 0, and none that is 5% away from the first', () => {
     const holds = fc.property(loans, ({ asked, count, rate, principal }) => {
       const agreement = { ...asked, count };
-      const course = new Amortization(agreement, [{ from: 0, rate }], agreement.start, principal);
-      expectEven(partsOf(course, agreement, agreement.interestOnly));
+      const amortization = new Amortization(
+        agreement,
+        [{ from: 0, rate }],
+        agreement.start,
+        principal,
+      );
+      expectEven(partsOf(amortization, agreement, agreement.interestOnly));
     });
     fc.assert(holds, { numRuns: 80 });
   });
@@ -280,14 +291,14 @@ describe('a long loan', () => {
 
   it('is collected from checkpoints as it was printed, although its instalments rise', () => {
     const printed = sizesIn(new Amortization(MORTGAGE, DEAR, MORTGAGE.start, 80_000_00n));
-    let course = new Amortization(MORTGAGE, DEAR, MORTGAGE.start, 80_000_00n);
+    let amortization = new Amortization(MORTGAGE, DEAR, MORTGAGE.start, 80_000_00n);
     const collected = printed.map((_, i) => {
       const today = dueDay(MORTGAGE, i + 1);
-      course.advanceTo(today);
-      const amount = sum(Object.values(course.pay(course.due)));
-      const { checkpoint, owed } = course;
+      amortization.advanceTo(today);
+      const amount = sum(Object.values(amortization.pay(amortization.due)));
+      const { checkpoint, owed } = amortization;
       if (checkpoint)
-        course = new Amortization(MORTGAGE, DEAR, today, owed.principal, { checkpoint });
+        amortization = new Amortization(MORTGAGE, DEAR, today, owed.principal, { checkpoint });
       return amount;
     });
     expect(collected).toEqual(printed);
@@ -302,18 +313,18 @@ it('stands as it did on the day on which the rules were revised, whatever was pa
     principals,
     payments,
     (agreement, rates, principal, payments) => {
-      const revisedOn = payments.reduce((today, [gap]) => today + gap, agreement.start);
-      const [revised, former] = [revisedOn, Number.POSITIVE_INFINITY].map((from) => {
-        const course = new Amortization(agreement, rates, agreement.start, principal, {
-          revisedOn: from,
+      const rulesV2From = payments.reduce((today, [gap]) => today + gap, agreement.start);
+      const [revised, former] = [rulesV2From, Number.POSITIVE_INFINITY].map((from) => {
+        const amortization = new Amortization(agreement, rates, agreement.start, principal, {
+          rulesV2From: from,
         });
         let today = agreement.start;
         for (const [gap, amount] of payments) {
           today += gap;
-          course.advanceTo(today);
-          course.pay(amount);
+          amortization.advanceTo(today);
+          amortization.pay(amount);
         }
-        return [course.owed, course.paid, course.due, course.running];
+        return [amortization.owed, amortization.paid, amortization.due, amortization.running];
       });
       expect(revised).toEqual(former);
     },
@@ -330,12 +341,17 @@ const MONTHLY: Agreement = {
 };
 
 it('lets interest go on after the last due day', () => {
-  const course = new Amortization(MONTHLY, [{ from: 0, rate: 120_000 }], MONTHLY.start, 1_000_00n);
-  course.advanceTo(day('2024-05-16'));
+  const amortization = new Amortization(
+    MONTHLY,
+    [{ from: 0, rate: 120_000 }],
+    MONTHLY.start,
+    1_000_00n,
+  );
+  amortization.advanceTo(day('2024-05-16'));
   // Four months of 10.00, and 15 of May's 31 days.
-  expect([course.due, course.payOff]).toEqual([1_040_00n, 1_044_84n]);
-  expect(course.unpaidSince).toBe(day('2024-02-01'));
-  expect(course.finish().map(({ interest }) => interest)).toEqual([
+  expect([amortization.due, amortization.payOff]).toEqual([1_040_00n, 1_044_84n]);
+  expect(amortization.unpaidSince).toBe(day('2024-02-01'));
+  expect(amortization.finish().map(({ interest }) => interest)).toEqual([
     10_00n,
     10_00n,
     10_00n,
@@ -351,10 +367,10 @@ it('sizes the instalment for a new rate as if nothing had been paid ahead', () =
     { from: day('2024-01-20'), rate: 60_000 },
   ];
   const sizeAfter = (early: bigint) => {
-    const course = new Amortization(agreement, rates, agreement.start, 1_000_00n);
-    course.advanceTo(day('2024-01-10'));
-    course.pay(early);
-    const { principal, interest } = course.finish()[3]!;
+    const amortization = new Amortization(agreement, rates, agreement.start, 1_000_00n);
+    amortization.advanceTo(day('2024-01-10'));
+    amortization.pay(early);
+    const { principal, interest } = amortization.finish()[3]!;
     return principal + interest;
   };
   expect(sizeAfter(300_00n)).toBe(sizeAfter(0n));
@@ -367,16 +383,16 @@ it('splits an early payment on the day of the revision as the former rules have 
     ...{ interestOnly: 0, balloon: 0n, sizedOver: 0, dayCount: 'ACT/360', rounding: 'carry' },
     ...{ repayment: ['principal', 'fees', 'interest'], early: 'next' },
   };
-  const interestPaid = (revisedOn: number) => {
-    const course = new Amortization(agreement, [{ from: 0, rate: 85_100 }], start, 1560_74n, {
-      revisedOn,
+  const interestPaid = (rulesV2From: number) => {
+    const amortization = new Amortization(agreement, [{ from: 0, rate: 85_100 }], start, 1560_74n, {
+      rulesV2From: rulesV2From,
     });
-    course.pay(259_62n);
-    course.advanceTo(start + 29);
-    course.pay(8_74n);
-    course.advanceTo(start + 80);
-    course.pay(164_98n);
-    return course.pay(27_45n).interest;
+    amortization.pay(259_62n);
+    amortization.advanceTo(start + 29);
+    amortization.pay(8_74n);
+    amortization.advanceTo(start + 80);
+    amortization.pay(164_98n);
+    return amortization.pay(27_45n).interest;
   };
   expect([Number.POSITIVE_INFINITY, start + 80, start + 79].map(interestPaid)).toEqual([
     1n,
@@ -393,11 +409,17 @@ it('follows the revised rules from the start if it is imported on the day of the
     ...{ repayment: ['principal', 'fees', 'interest'], early: 'next' },
   };
   const today = start + 20;
-  const course = new Amortization(agreement, [{ from: 0, rate: 120_000 }], start, 10_000_00n, {
-    revisedOn: today,
-    takenOver: { day: today, arrears: [], fees: 0n, size: 0n },
-  });
-  course.advanceTo(today);
-  course.pay(800_00n);
-  expect(course.pay(80_00n)).toEqual({ fees: 0n, interest: 0n, principal: 80_00n });
+  const amortization = new Amortization(
+    agreement,
+    [{ from: 0, rate: 120_000 }],
+    start,
+    10_000_00n,
+    {
+      rulesV2From: today,
+      takenOver: { day: today, arrears: [], fees: 0n, size: 0n },
+    },
+  );
+  amortization.advanceTo(today);
+  amortization.pay(800_00n);
+  expect(amortization.pay(80_00n)).toEqual({ fees: 0n, interest: 0n, principal: 80_00n });
 });

@@ -1,6 +1,7 @@
 import type { Day } from '../basics/dates.ts';
 import type { Change } from './change.ts';
 import type { Instalment } from './rows.ts';
+import type { RuleDates } from './rule-versions.ts';
 
 /**
  * On a due day on which nothing is unpaid or paid ahead, this and the principal are all that later
@@ -25,19 +26,9 @@ export interface TakenOver {
 }
 
 /** A course needs this beside the agreement, unless it begins with a payout under today's rules. */
-export interface Beginning {
+export interface Beginning extends Partial<RuleDates> {
   /** The course goes on from this. It can tell and pay what is due, but must not be paid ahead or finished. */
   readonly checkpoint?: Checkpoint | undefined;
-  /**
-   * Before this day the rules are those of release 0.3.0, by which the loan may have been charged:
-   * instalments never rise, and money stays with the instalment that it has filled.
-   */
-  readonly revisedOn?: Day;
-  /**
-   * Before this day, and on it until `amend` is called, the rules are those of release 0.4.0: late charges
-   * are paid like other fees, and new terms and rates take no heed of what was paid or due before.
-   */
-  readonly amendedOn?: Day;
   /** These changes were agreed ahead. They ascend by day, and each is made when its day has begun. */
   readonly coming?: readonly Change[];
   readonly takenOver?: TakenOver | undefined;

@@ -26,13 +26,13 @@ function loanOf(
 }
 
 const hundred = loanOf('2024-01-01', 100_00n, 6, 70_000);
-const rowsOf = (course: Amortization) =>
-  course
+const rowsOf = (amortization: Amortization) =>
+  amortization
     .finish()
     .map(({ principal, interest }) => `${principal}+${interest}`)
     .join(' ');
-const duesOf = (course: Amortization) =>
-  course
+const duesOf = (amortization: Amortization) =>
+  amortization
     .finish()
     .map(({ due, principal, interest }) => `${formatDay(due).slice(5)}:${principal + interest}`)
     .join(' ');
@@ -50,13 +50,13 @@ it.each([
 });
 
 it('spreads arrears as the re-amortization of Fineract does (LoanReAmortization.feature, C4304)', () => {
-  const course = hundred();
-  course.advanceTo(day('2024-02-01'));
-  course.pay(17_01n);
-  course.advanceTo(day('2024-03-15'));
-  course.change({ day: day('2024-03-15'), arrears: 'spread' });
-  expect([course.due, course.unpaidSince]).toEqual([0n, null]);
-  expect(rowsOf(course)).toBe('1643+58 0+0 2034+98 2095+37 2107+25 2121+12');
+  const amortization = hundred();
+  amortization.advanceTo(day('2024-02-01'));
+  amortization.pay(17_01n);
+  amortization.advanceTo(day('2024-03-15'));
+  amortization.change({ day: day('2024-03-15'), arrears: 'spread' });
+  expect([amortization.due, amortization.unpaidSince]).toEqual([0n, null]);
+  expect(rowsOf(amortization)).toBe('1643+58 0+0 2034+98 2095+37 2107+25 2121+12');
 });
 
 // LoanReschedule.feature, "multiple installments". Fineract names the first instalment that changes.
@@ -77,31 +77,31 @@ it('only moves the instalments in a holiday without interest', () => {
 });
 
 it("spreads a holiday's interest over the instalments, and charges none on it", () => {
-  const course = loanOf(
+  const amortization = loanOf(
     '2024-01-01',
     12_000_00n,
     12,
     120_000,
   )({ day: day('2024-01-10'), holiday: 3 });
-  const rows = course.finish();
+  const rows = amortization.finish();
   expect(rows[0]).toMatchObject({ due: day('2024-05-01'), interest: 480_00n });
   expect(new Set(rows.slice(0, -1).map((row) => row.principal + row.interest)).size).toBe(1);
   expect(rows.at(-1)!.due).toBe(day('2025-04-01'));
 });
 
 it('keeps the last day of the month through a holiday', () => {
-  const course = loanOf('2023-12-31', 300_00n, 3, 0)({ day: day('2024-01-05'), holiday: 1 });
-  expect(duesOf(course)).toBe('02-29:10000 03-31:10000 04-30:10000');
+  const amortization = loanOf('2023-12-31', 300_00n, 3, 0)({ day: day('2024-01-05'), holiday: 1 });
+  expect(duesOf(amortization)).toBe('02-29:10000 03-31:10000 04-30:10000');
 });
 
 it.each(['next', 'last'] as const)(
   'lowers the instalment by an early payment, under %s',
   (early) => {
-    const course = loanOf('2024-01-01', 600_00n, 6, 0, { early })();
-    course.advanceTo(day('2024-01-15'));
-    course.pay(300_00n);
-    course.change({ day: day('2024-01-15'), lowersInstalment: true });
-    expect(duesOf(course)).toBe(
+    const amortization = loanOf('2024-01-01', 600_00n, 6, 0, { early })();
+    amortization.advanceTo(day('2024-01-15'));
+    amortization.pay(300_00n);
+    amortization.change({ day: day('2024-01-15'), lowersInstalment: true });
+    expect(duesOf(amortization)).toBe(
       '01-15:30000 02-01:5000 03-01:5000 04-01:5000 05-01:5000 06-01:5000 07-01:5000',
     );
   },

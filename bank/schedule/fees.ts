@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
+import { max, min, sum } from '../basics/bigint.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { max, min } from './size.ts';
 
 /** Keys keep the place in this list. A waiver or refund that names no fee meets them in this order. */
 const KINDS = ['late', 'penalty', 'fee'] as const;
@@ -47,12 +47,12 @@ export class Fees {
 
   /** This much of the late fees and penalty interest is owed. */
   get lateOwed(): bigint {
-    return this.#of(LATE).reduce((sum, item) => sum + ROOM.waived(item), 0n);
+    return sum(this.#of(LATE).map(ROOM.waived));
   }
 
   /** `reclaim` would give up to this much. */
   get reclaimable(): bigint {
-    return this.#of(LATE).reduce((sum, item) => sum + reclaimableOf(item), 0n);
+    return sum(this.#of(LATE).map(reclaimableOf));
   }
 
   /** A late charge belongs to a due day, and an ordinary fee has none. */
@@ -102,7 +102,7 @@ export class Fees {
       (item) => name === undefined || nameOf(item) === name,
     );
     const meant = items.find((item) => room(item) === amount);
-    let left = amount ?? items.reduce((sum, item) => sum + room(item), 0n);
+    let left = amount ?? sum(items.map(room));
     return (meant ? [meant] : items).flatMap((item) => {
       const part = min(left, room(item));
       left -= part;

@@ -1,5 +1,7 @@
+import { min } from '../basics/bigint.ts';
+import type { Day } from '../basics/dates.ts';
+import type { LateRules } from '../interest/terms.ts';
 import type { ExactInterest } from './exact.ts';
-import { min } from './size.ts';
 
 /** Penalty interest counts among a loan's fees. */
 export type Earnings = Record<'fees' | 'interest', bigint>;
@@ -8,6 +10,10 @@ export type Earnings = Record<'fees' | 'interest', bigint>;
 export class Lateness {
   /** Penalty interest and late fees have added this much to the fees, in all. */
   charged = 0n;
+  /** The product's terms for arrears that are in force, or undefined if it has none. */
+  terms: LateRules | undefined;
+  /** First day that can cost penalty interest: the day of an import, otherwise 0. */
+  firstDay: Day = 0;
   readonly #exact: ExactInterest;
   /** The present arrears have cost this many parts of penalty interest. */
   #penaltyParts = 0n;

@@ -1,6 +1,8 @@
 // What a borrower expects of any loan, whatever its rules are. `.ci/long loans` tries many more lives.
+
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { max, min } from '../basics/bigint.ts';
 import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { dueDay } from '../interest/periods.ts';
@@ -8,7 +10,7 @@ import { DEBTS, EARLY, type LateRules, ROUNDINGS } from '../interest/terms.ts';
 import { type Agreement, METHODS, type Rate } from './agreement.ts';
 import { Amortization } from './amortization.ts';
 import type { Change } from './change.ts';
-import { max, min } from './size.ts';
+import { chargeLateFees } from './late-charges.ts';
 
 const START = 19_750;
 const RUNS = { numRuns: process.env.EVENKEEL_EXHAUSTIVE ? 5_000 : 150 };
@@ -74,7 +76,7 @@ const sentBy = (loan: Loan, habit: readonly (readonly [number, bigint, boolean])
 
 /** A loan, and the current account from which the bank collects. */
 class Life {
-  readonly course: Amortization;
+  readonly amortization: Amortization;
   today = START;
   current = 0n;
   readonly #loan: Loan;
@@ -82,7 +84,7 @@ class Life {
 
   constructor(loan: Loan, sent: readonly Sent[] = [], later: readonly Rate[] = []) {
     const { agreement, principal, rate, late } = loan;
-    this.course = new Amortization(
+    this.amortization = new Amortization(
       agreement,
       [{ from: 0, rate, late }, ...later],
       START,
@@ -94,7 +96,7 @@ class Life {
 
   /** The loan has cost this much so far, whether that is paid or not. */
   get cost(): bigint {
-    const { paid, payOff, refunded } = this.course;
+    const { paid, payOff, refunded } = this.amortization;
     return paid.fees + paid.interest + paid.principal + payOff - refunded - this.#loan.principal;
   }
 
@@ -104,26 +106,26 @@ class Life {
   }
 
   to(day: Day): this {
-    const { course } = this;
+    const { amortization } = this;
     while (this.today < day) {
-      if (course.lacksTodays) this.#pay(min(this.current, course.payable));
+      if (amortization.isTodaysUnpaid) this.#pay(min(this.current, amortization.payable));
       this.today += 1;
-      course.advanceTo(this.today);
-      this.#pay(min(this.current, course.payable));
-      course.chargeLateFees();
+      amortization.advanceTo(this.today);
+      this.#pay(min(this.current, amortization.payable));
+      chargeLateFees(amortization);
       for (const one of this.#sent) if (one.day === this.today) this.send(one);
     }
     return this;
   }
 
   #pay(amount: bigint): void {
-    this.current -= Object.values(this.course.pay(amount)).reduce((a, b) => a + b);
+    this.current -= Object.values(this.amortization.pay(amount)).reduce((a, b) => a + b);
   }
 }
 
 /** Gives what the schedule asks for after today. The life is over then. */
-function askedOf({ course, today }: Life): { due: Day; amount: bigint }[] {
-  return course
+function askedOf({ amortization, today }: Life): { due: Day; amount: bigint }[] {
+  return amortization
     .finish()
     .map(({ due, principal, interest, paid }) => ({ due, amount: principal + interest - paid }))
     .filter(({ due, amount }) => due > today && amount > 0n);
@@ -155,7 +157,7 @@ it('costs nothing more to pay what was asked, by the day on which it was asked',
     const asked = askedOf(new Life(loan));
     const sent = sentFor(loan, asked, ways, START);
     const life = new Life(loan, sent).to(lastDueOf(loan) + 5);
-    expect([life.course.payOff, life.course.lateness.charged]).toEqual([0n, 0n]);
+    expect([life.amortization.payOff, life.amortization.lateness.charged]).toEqual([0n, 0n]);
     expect(life.cost).toBeLessThanOrEqual(sum(asked) - loan.principal);
   });
   fc.assert(holds, RUNS);
@@ -166,7 +168,9 @@ it('leaves each instalment as late as it would be if there were no late charges'
     const sent = sentBy(loan, habit).map((one) => ({ ...one, isRepayment: false }));
     const [strict, lenient] = [new Life(loan, sent), new Life({ ...loan, late: undefined }, sent)];
     for (let day = START; day <= lastDueOf(loan); day += 1) {
-      const [one, other] = [strict, lenient].map((life) => life.to(day).course.unpaidSince ?? day);
+      const [one, other] = [strict, lenient].map(
+        (life) => life.to(day).amortization.unpaidSince ?? day,
+      );
       expect(one).toBe(other);
     }
   });
@@ -179,15 +183,15 @@ it('charges a borrower who was late nothing more once the instalments come as th
     const past = sentBy(loan, habit).filter(({ day }) => day <= today);
     const caughtUp = (sent: readonly Sent[]) => {
       const life = new Life(loan, [...past, ...sent]).to(today);
-      life.send({ amount: life.course.due, isRepayment: true });
+      life.send({ amount: life.amortization.due, isRepayment: true });
       return life;
     };
-    const { charged } = caughtUp([]).course.lateness;
+    const { charged } = caughtUp([]).amortization.lateness;
     // Money that waits on the account would make a part of a repayment an extra one, which changes what is asked.
     const isExtra = loan.agreement.early === 'last' && caughtUp([]).current > 0n;
     const plain = ways.map(([days, isRepayment]) => [days, isRepayment && !isExtra] as const);
     const sent = sentFor(loan, askedOf(caughtUp([])), plain, today + 1);
-    expect(caughtUp(sent).to(lastDueOf(loan) + 5).course.lateness.charged).toBe(charged);
+    expect(caughtUp(sent).to(lastDueOf(loan) + 5).amortization.lateness.charged).toBe(charged);
   });
   fc.assert(holds, RUNS);
 });
@@ -216,7 +220,7 @@ it('never costs more to pay earlier or more', () => {
     const end = dayAt(loan, 110) + 5;
     let isExcepted = false;
     for (let day = START; day <= end; day += 1) {
-      const [before, now] = [was.to(day).course, is.to(day).course];
+      const [before, now] = [was.to(day).amortization, is.to(day).amortization];
       isExcepted ||= isRepayment && hasMorePrincipal(now, before);
     }
     // This is the manual's last exception, of which the next test has an example. At worst, as much
@@ -248,7 +252,8 @@ it('settles interest by an early repayment, where the same money lowers the prin
     isRepayment: true,
   });
   const [early, late] = [20, 61].map(
-    (days) => new Life(loan, [repaid(0, 1_000_00n), repaid(days, 60_00n)]).to(START + 61).course,
+    (days) =>
+      new Life(loan, [repaid(0, 1_000_00n), repaid(days, 60_00n)]).to(START + 61).amortization,
   );
   // At 12 %, 9,000.00 cost 3.00 a day.
   expect([early!.paid.interest, early!.owed.principal]).toEqual([60_00n, 9_000_00n]);
@@ -271,7 +276,7 @@ it('makes nothing due sooner by a holiday, a pause or a lower rate', () => {
     };
     const rates = change.rate === undefined ? [] : [{ from: day, rate: change.rate }];
     const conceded = new Life(loan, sentBy(loan, habit), rates).to(day);
-    conceded.course.change(change);
+    conceded.amortization.change(change);
     const [was, is] = [askedOf(new Life(loan, sentBy(loan, habit)).to(day)), askedOf(conceded)];
     // A holiday joins periods. If the interest of each was rounded to nothing, their sum need not be.
     const first = is.find(({ amount }) => amount > BigInt(change.holiday ?? 0));
@@ -304,8 +309,8 @@ it('quotes for a later day what is owed then', () => {
         const life = new Life(loan, sent, [{ from: today + turn + 1, rate: loan.rate, late }]);
         return Object.assign(life.to(today), { current: 0n });
       });
-      quoted!.course.advanceUnpaidTo(today + days);
-      expect(quoted!.course.payOff).toBe(lived!.to(today + days).course.payOff);
+      quoted!.amortization.advanceUnpaidTo(today + days);
+      expect(quoted!.amortization.payOff).toBe(lived!.to(today + days).amortization.payOff);
     },
   );
   fc.assert(holds, RUNS);
@@ -316,16 +321,16 @@ it('keeps a waiver with its fee, whatever turns out to have been paid before', (
     const today = dayAt(loan, when);
     const lifeOf = (sent: readonly Sent[]) => {
       const life = new Life(loan, sent);
-      life.course.chargeFee(50_00n);
+      life.amortization.chargeFee(50_00n);
       return life.to(today);
     };
-    const { fees } = lifeOf([]).course;
+    const { fees } = lifeOf([]).amortization;
     const meant = fees.all[which % fees.all.length]!;
     const life = lifeOf(sentBy(loan, habit));
-    const [before, { cost }] = [life.course.fees.all, life];
-    life.course.relieve('waived', fees.sharesOf('waived', undefined, meant.name));
+    const [before, { cost }] = [life.amortization.fees.all, life];
+    life.amortization.relieve('waived', fees.sharesOf('waived', undefined, meant.name));
     const left = before.find(({ name }) => name === meant.name)?.amount ?? 0n;
-    const waived = life.course.fees.all.filter((one) => one.waived > 0n);
+    const waived = life.amortization.fees.all.filter((one) => one.waived > 0n);
     expect(waived.map(({ name }) => name)).toEqual(left > 0n ? [meant.name] : []);
     expect(cost - life.cost).toBe(min(left, meant.amount));
   });

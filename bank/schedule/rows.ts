@@ -1,5 +1,5 @@
+import { max, min } from '../basics/bigint.ts';
 import type { Day } from '../basics/dates.ts';
-import { max, min } from './size.ts';
 
 export interface Instalment {
   readonly due: Day;
@@ -18,8 +18,12 @@ export interface Row {
   readonly paid: { principal: bigint; interest: bigint };
 }
 
-export function isUnpaid({ principal, interest, paid }: Row): boolean {
-  return principal + interest > paid.principal + paid.interest;
+export function totalOf({ principal, interest }: Readonly<Row['paid']>): bigint {
+  return principal + interest;
+}
+
+export function isUnpaid(row: Row): boolean {
+  return totalOf(row) > totalOf(row.paid);
 }
 
 /** Keeps what is paid on each of a loan's instalments. A row is made when it falls due or is paid ahead. */

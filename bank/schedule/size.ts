@@ -1,3 +1,4 @@
+import { max, min } from '../basics/bigint.ts';
 import { divide } from '../interest/accrual.ts';
 import type { Agreement } from './agreement.ts';
 import type { ExactInterest } from './exact.ts';
@@ -184,14 +185,6 @@ export function balanceAfter(
     principal -= min(principal, size - interest);
   }
   return { principal, waiting, carried };
-}
-
-export function min(a: bigint, b: bigint): bigint {
-  return a < b ? a : b;
-}
-
-export function max(a: bigint, b: bigint): bigint {
-  return a > b ? a : b;
 }
 
 function abs(value: bigint): bigint {

@@ -1,0 +1,153 @@
+// Turns the difference between two computations of an instalment loan into transfers.
+import type { NewTransfer } from '../../client/index.ts';
+import { max, sum } from '../basics/bigint.ts';
+import { debitBalance, TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { withDay } from '../basics/derived-id.ts';
+import { chargeableOf, UNIT_PARTS } from '../interest/accrual.ts';
+import { DEBTS, type Debt, type Debts } from '../interest/terms.ts';
+import { userDataOf } from '../loans/charged.ts';
+import { claimTransfer } from '../loans/claim.ts';
+import { ACCOUNT_OF_DEBT, type Loan } from '../loans/loan.ts';
+import { INCOME_OF_DEBT, refundTransfers, waivedTransfer } from '../loans/waiver.ts';
+import type { Amortization } from '../schedule/amortization.ts';
+import type { Earnings } from '../schedule/lateness.ts';
+import { accountIn, type LoanState } from './loan-state.ts';
+
+/** Limit on the accrued, uncharged interest that a charge's user data can record, in minor units. */
+const UNCHARGED_MAX = 2n ** 50n;
+const EARNINGS = ['fees', 'interest'] as const;
+
+/** A loan's running totals since its start, in minor units. An event posts the change of each. */
+interface LoanTotals extends Record<'paid' | 'shifted' | 'waived' | 'lost', Debts> {
+  /** Interest charged: all that has fallen due, or was paid, waived or written off before that. */
+  readonly interest: bigint;
+  readonly lateCharges: bigint;
+  readonly refunded: bigint;
+  readonly capitalised: bigint;
+  /** Amounts moved from income to suspense (non-accrual), including `lostSuspended`. */
+  readonly suspended: Earnings;
+  /** Amounts in suspense (non-accrual) that were written off. */
+  readonly lostSuspended: Earnings;
+}
+
+/** Returns a copy of the loan's running totals, which later changes of `amortization` do not affect. */
+export function totalsOf(amortization: Amortization): LoanTotals {
+  const { owed, paid, shifted, waived, lost, lostSuspended, refunded, capitalised } = amortization;
+  const { fees, interest } = amortization.suspended;
+  return {
+    ...{ paid: { ...paid }, shifted: { ...shifted }, waived: { ...waived }, lost: { ...lost } },
+    interest: owed.interest + paid.interest + waived.interest + lost.interest + capitalised,
+    lateCharges: amortization.lateness.charged,
+    refunded,
+    capitalised,
+    suspended: { fees: fees + lostSuspended.fees, interest: interest + lostSuspended.interest },
+    lostSuspended: { ...lostSuspended },
+  };
+}
+
+/**
+ * Returns the transfers that take a loan's accounts from the totals `was` to those of `now`. Payments get
+ * `valueDay` as their value date. Interest that the daily totals have not accrued goes to `income`.
+ */
+export function postingsSince(
+  was: LoanTotals,
+  now: Amortization,
+  state: LoanState,
+  valueDay: Day,
+  income: bigint,
+): NewTransfer[] {
+  const { loan } = state.history;
+  const is = totalsOf(now);
+  const { capitalised, lateCharge } = TransferCode;
+  const [principal, interest, fees] = [
+    loan.account('principal'),
+    loan.account('interestDue'),
+    loan.account('feesDue'),
+  ];
+  const feeIncome = loan.institution.own('feeIncome');
+  return [
+    // This lowers one debt and raises another, so it must be the first of those that lower one.
+    ...nonZero([loan.transfer(capitalised, principal, interest, is.capitalised - was.capitalised)]),
+    ...interestPostings(state, is.interest - was.interest, now.running, income),
+    ...nonZero([
+      loan.transfer(lateCharge, fees, feeIncome, is.lateCharges - was.lateCharges),
+      ...DEBTS.flatMap((debt) => debtPostings(loan, debt, was, is, valueDay)),
+      ...refundTransfers(loan, is.refunded - was.refunded),
+      ...EARNINGS.map((debt) => waivedTransfer(loan, debt, is.waived[debt] - was.waived[debt])),
+      ...suspensePostings(loan, was, is),
+      claimTransfer(loan, sum(DEBTS.map((debt) => is.lost[debt] - was.lost[debt]))),
+    ]),
+  ];
+}
+
+/** Returns the transfers for what was reallocated to, paid of and written off of one debt. Some may be of 0. */
+function debtPostings(loan: Loan, debt: Debt, was: LoanTotals, is: LoanTotals, valueDay: Day) {
+  const { loss, payment, returned } = TransferCode;
+  const account = loan.account(ACCOUNT_OF_DEBT[debt]);
+  const shifted = is.shifted[debt] - was.shifted[debt];
+  const paid = is.paid[debt] - was.paid[debt] - shifted;
+  return [
+    // A reallocation passes through fee income, because the current account may be blocked or overdrawn.
+    loan.transfer(TransferCode.shifted, loan.institution.own('feeIncome'), account, shifted),
+    loan.transfer(paid < 0n ? returned : payment, loan.account('current'), account, paid),
+    loan.transfer(loss, loan.institution.own('losses'), account, is.lost[debt] - was.lost[debt]),
+  ].map((one) => ({ ...one, userData32: valueDay }));
+}
+
+/** Returns the transfers to and from the loan's suspense (non-accrual) account, credits first. Some may be of 0. */
+function suspensePostings(loan: Loan, was: LoanTotals, is: LoanTotals): NewTransfer[] {
+  const code = TransferCode.suspended;
+  const [suspense, losses] = [loan.account('suspense'), loan.institution.own('losses')];
+  const isDebit = ({ debitAccountId }: NewTransfer) => Number(debitAccountId === suspense);
+  return EARNINGS.flatMap((debt) => {
+    const income = loan.institution.own(INCOME_OF_DEBT[debt]);
+    return [
+      loan.transfer(code, income, suspense, is.suspended[debt] - was.suspended[debt]),
+      loan.transfer(code, suspense, losses, is.lostSuspended[debt] - was.lostSuspended[debt]),
+    ];
+  }).sort((a, b) => isDebit(a) - isDebit(b));
+}
+
+/**
+ * Returns the transfers that charge `amount` of interest. The daily totals have accrued interest on the
+ * principal as booked, which differs from the borrower's by rounding and by backdated events. So the charge
+ * clears all that was accrued, except the interest still `running`, and posts the difference to `income`.
+ */
+function interestPostings(state: LoanState, amount: bigint, running: bigint, income: bigint) {
+  const { history, uncharged, pricing, terms, today } = state;
+  const [{ loan }, { charged, principal }] = [history, uncharged];
+  const first = charged.through + 1;
+  const accrued = charged.dropped + chargeableOf(terms, pricing, principal, first, today - 1);
+  const rest = accrued - amount * UNIT_PARTS;
+  const excess = (rest - (running < UNCHARGED_MAX ? running : 0n) * UNIT_PARTS) / UNIT_PARTS;
+  if (first === today && amount === 0n && excess === 0n) return [];
+  const [due, cleared] = [loan.account('interestDue'), amount + excess];
+  const accruedId = loan.institution.own('accrued');
+  const charge = loan.transfer(TransferCode.charge, due, accruedId, max(0n, cleared));
+  const next = { through: today - 1, carried: 0n, dropped: rest - excess * UNIT_PARTS };
+  return [
+    { ...charge, ...userDataOf(first, next), id: withDay(charge.id, first) },
+    ...(cleared < 0n ? [loan.transfer(TransferCode.adjustment, due, accruedId, cleared)] : []),
+    ...(excess === 0n ? [] : [loan.transfer(TransferCode.adjustment, due, income, -excess)]),
+  ];
+}
+
+/** Returns the transfer, possibly of 0, that brings one of the loan's memo accounts to `balance`. */
+export function memoTransfer(state: LoanState, name: 'overdue' | 'ownTerms', balance: bigint) {
+  const { loan } = state.history;
+  const [account, contra] = [accountIn(state, name), loan.institution.own('arrearsContra')];
+  const change = balance - (account === undefined ? 0n : debitBalance(account));
+  return loan.transfer(TransferCode.memo, loan.account(name), contra, change);
+}
+
+/** Moves the transfers that lower a debt to the end, so that no debt goes below 0 within the chain. */
+export function debitsFirst(loan: Loan, transfers: readonly NewTransfer[]): NewTransfer[] {
+  const debts = DEBTS.map((debt) => loan.account(ACCOUNT_OF_DEBT[debt]));
+  const lowers = ({ creditAccountId }: NewTransfer) => Number(debts.includes(creditAccountId));
+  return transfers.toSorted((a, b) => lowers(a) - lowers(b));
+}
+
+export function nonZero(transfers: readonly NewTransfer[]): NewTransfer[] {
+  return transfers.filter(({ amount }) => amount > 0n);
+}

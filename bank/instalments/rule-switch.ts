@@ -1,0 +1,53 @@
+// An institution switches to a newer version of the loan rules only when that first matters, because
+// the switch locks out programs of earlier releases.
+import { isDeepStrictEqual } from 'node:util';
+import {
+  enterVersion3,
+  needVersion2,
+  needVersion3,
+  reviseSchedules,
+  termsNeedAmendment,
+} from '../institution/version.ts';
+import { hasRulesV3, type RuleDates } from '../schedule/rule-versions.ts';
+import { amortizationWith, eventsWith, type LoanState } from './loan-state.ts';
+import type { NewLoanEvent } from './steps.ts';
+
+/** The versions of the institution's stored format (books) without which a loan order can't be booked. */
+export interface NeededVersions {
+  /** True if programs of release 0.3.0 would overlook the order, so that version 2 must lock them out. */
+  readonly needsVersion2?: boolean;
+  /** True if programs of release 0.4.0 would overlook the order, so that version 3 must lock them out. */
+  readonly needsVersion3?: boolean;
+}
+
+/**
+ * Switches the institution to newer loan rules if the order needs them, or they change the outcome of
+ * `event`. Returns true after a switch: `state` is then out of date, and must be read again.
+ */
+export async function switchRules(state: LoanState, order: NeededVersions, event: NewLoanEvent) {
+  const { institution } = state.history.loan;
+  if (order.needsVersion3 && !hasRulesV3(state)) await needVersion3(institution);
+  else if (order.needsVersion2 && institution.version < 2) await needVersion2(institution);
+  else if (v2Matters(state, event)) await reviseSchedules(institution);
+  else return v3Matters(state, event) && enterVersion3(institution);
+  return true;
+}
+
+/** Whether the institution lacks rules version 2, and they would change the schedule after `event`. */
+function v2Matters(state: LoanState, event: NewLoanEvent): boolean {
+  if (Number.isFinite(state.rulesV2From)) return false;
+  return changesSchedule(state, event, { rulesV2From: state.today });
+}
+
+/** Whether the institution lacks rules version 3, and they would affect the loan after `event`. */
+function v3Matters(state: LoanState, event: NewLoanEvent): boolean {
+  if (hasRulesV3(state)) return false;
+  if (event.kind === 'waiver of fees' || event.shares || termsNeedAmendment(state)) return true;
+  const hasNewTerms = eventsWith(state, event).some(({ change }) => change !== undefined);
+  return hasNewTerms && changesSchedule(state, event, { rulesV3From: state.today });
+}
+
+function changesSchedule(state: LoanState, event: NewLoanEvent, dates: Partial<RuleDates>) {
+  const switched = amortizationWith({ ...state, ...dates }, event);
+  return !isDeepStrictEqual(switched.finish(), amortizationWith(state, event).finish());
+}

@@ -1,0 +1,135 @@
+// Payment allocation: which debts of an instalment loan a repayment pays.
+import assert from 'node:assert/strict';
+import { min, sum } from '../basics/bigint.ts';
+import { DEBTS, type Debt, type Debts } from '../interest/terms.ts';
+import type { AmortizationState } from './amortization-state.ts';
+import { capSuspended } from './late-charges.ts';
+import { type Row, totalOf } from './rows.ts';
+
+/**
+ * Allocates a repayment, and returns how much went to each debt. Any excess is not taken. The order is:
+ * 1. ordinary fees, if the agreement's `repayment` begins with fees;
+ * 2. due instalments, oldest first, each in the agreement's order of interest and principal;
+ * 3. ordinary fees otherwise, also if `repayment` has them in the middle;
+ * 4. late fees and penalty interest, which before rules version 3 are paid with the ordinary fees;
+ * 5. instalments that are not yet due.
+ */
+export function allocatePayment(loan: AmortizationState, amount: bigint): Debts {
+  const before = { ...loan.paid };
+  const withLate = !loan.rules.lateChargesPaidLast;
+  const feesFirst = loan.schedule.agreement.repayment[0] === 'fees';
+  let left = feesFirst ? payFees(loan, amount, withLate) : amount;
+  left = payDue(loan, left);
+  left = payFees(loan, left, withLate);
+  left = payFees(loan, left, true);
+  if (left > 0n) left = prepay(loan, left);
+  capSuspended(loan);
+  const since = (debt: Debt) => loan.paid[debt] - before[debt];
+  assert(sum(DEBTS.map(since)) === amount - left, 'the allocation sums to what was taken');
+  assert(left >= min(amount, 0n), 'no more is taken than was offered');
+  return { fees: since('fees'), interest: since('interest'), principal: since('principal') };
+}
+
+/** Reallocates money that has paid late charges to the unpaid due instalments. The charges are owed again. */
+export function reclaimLateCharges(loan: AmortizationState): void {
+  const [amount, before] = [loan.fees.reclaim(loan.due), { ...loan.paid }];
+  if (amount === 0n) return;
+  loan.owed.fees += amount;
+  loan.paid.fees -= amount;
+  payDue(loan, amount);
+  capSuspended(loan);
+  for (const debt of DEBTS) loan.shifted[debt] += loan.paid[debt] - before[debt];
+}
+
+/**
+ * Pays the due instalments, oldest first and each in full before the next. Returns the unused amount.
+ * With an amount of 0 it brings `oldestUnpaid` up to date after instalments have changed.
+ */
+export function payDue(loan: AmortizationState, amount: bigint): bigint {
+  const { schedule } = loan;
+  let left = amount;
+  for (; schedule.oldestUnpaid < schedule.next; schedule.oldestUnpaid += 1) {
+    const { principal, interest, paid } = schedule.rows.at(schedule.oldestUnpaid);
+    const open = { interest: interest - paid.interest, principal: principal - paid.principal };
+    const taken = payInto(loan, paid, left, open);
+    loan.owed.interest -= taken.interest;
+    left -= totalOf(taken);
+    if (paid.interest < interest || paid.principal < principal) return left;
+  }
+  loan.lateness.endArrears();
+  return left;
+}
+
+/** Pays ordinary fees, and late charges too if `withLate`. Returns the unused amount. */
+function payFees(loan: AmortizationState, amount: bigint, withLate: boolean): bigint {
+  const paid = loan.owed.fees === 0n ? 0n : loan.fees.pay(amount, withLate);
+  loan.owed.fees -= paid;
+  loan.paid.fees += paid;
+  return amount - paid;
+}
+
+/**
+ * Pays instalments that are not yet due, from the next or from the last as the agreement's `early` says.
+ * Only the first open one takes interest, and only that accrued up to today. Returns the unused amount.
+ */
+function prepay(loan: AmortizationState, amount: bigint): bigint {
+  const { schedule, owed } = loan;
+  const { lastOpen, prepaid } = schedule;
+  const fromEnd = schedule.agreement.early === 'last';
+  const isFull = (index: number) => schedule.headroomOf(index) === 0n;
+  let [first, left] = [schedule.next, amount];
+  while (first < lastOpen && schedule.sizeOf(first) > 0n && isFull(first)) first += 1;
+  for (let i = 0; i <= lastOpen - first && left > 0n; i += 1) {
+    const index = fromEnd ? lastOpen - i : first + i;
+    const interest = index === first && !wouldDeferInterest(loan, amount) ? loan.running : 0n;
+    const headroom = i === lastOpen - first ? owed.principal : schedule.headroomOf(index, interest);
+    const principal = min(owed.principal, headroom);
+    if (interest + principal === 0n) continue;
+    const taken = payInto(loan, schedule.rows.at(index).paid, left, { interest, principal });
+    prepaid.interest += taken.interest;
+    prepaid.principal += taken.principal;
+    left -= totalOf(taken);
+  }
+  while (fromEnd && schedule.lastOpen > first && isFull(schedule.lastOpen)) schedule.lastOpen -= 1;
+  return left;
+}
+
+/**
+ * Whether a prepayment should go to principal only. It should if it fits into the unpaid rest of the
+ * first open instalment, and that rest is too small for the interest, which will thus be deferred.
+ * Allocated to interest, the prepayment would cost the borrower more than paying on the due day.
+ */
+function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
+  const { schedule, owed } = loan;
+  if (schedule.agreement.early !== 'next' || !loan.rules.prepaymentsMove) return false;
+  const { exact, timetable, rate } = loan.interest;
+  let { exactAccrued, deferred, moved } = loan.interest;
+  let [from, unpaid] = [loan.day, -totalOf(schedule.prepaid)];
+  deferred -= schedule.prepaid.interest;
+  // Earlier prepayments cover the instalments in order, and the interest of those is deferred.
+  for (let i = schedule.next; i < schedule.lastOpen && unpaid < 0n; i += 1) {
+    const due = timetable.dueOf(i);
+    exactAccrued += timetable.costOf(rate, from, due) * owed.principal;
+    const interest = exact.round(exactAccrued);
+    deferred += interest;
+    unpaid += schedule.sizeOf(i) + (schedule.isLevel(i) ? 0n : interest + moved);
+    const hasPrincipal = schedule.isLevel(i) && schedule.rows.paidOn(i).principal !== 0n;
+    if (hasPrincipal && amount <= unpaid) return deferred > unpaid && amount <= owed.principal;
+    [from, exactAccrued, moved] = [due, exact.carried(exactAccrued), 0n];
+  }
+  return false;
+}
+
+type Split = Row['paid'];
+
+/** Pays up to `open` of one instalment, in the agreement's order, and adds it to `paid`. Returns what it took. */
+function payInto(loan: AmortizationState, paid: Split, amount: bigint, open: Split): Split {
+  const taken = { principal: 0n, interest: 0n };
+  for (const debt of loan.schedule.agreement.repayment) {
+    if (debt === 'fees') continue;
+    const part = min(amount - totalOf(taken), open[debt]);
+    for (const total of [taken, paid, loan.paid]) total[debt] += part;
+  }
+  loan.owed.principal -= taken.principal;
+  return taken;
+}
