@@ -10,8 +10,8 @@ import type { GatewayContext } from './context.ts';
 import { addBalances, unitsOfParts } from './spread-parts.ts';
 
 /**
- * Reads an account's balances at some time from the unit that owns the account. A spread account's
- * balances are summed over all units that have a part.
+ * Reads an account's balances as of a timestamp, from the unit that owns it. The balances of a
+ * spread (sharded) account are summed over its parts in all units.
  */
 export class AccountBalance implements RequestHandle {
   readonly #sent: SentRequest[];
@@ -45,8 +45,8 @@ export class AccountBalance implements RequestHandle {
 }
 
 /**
- * A missing part counts as empty. It may have been created since the read, so such a sum is never
- * final.
+ * Sums the units' responses for the parts of one account. A missing part counts as 0, and makes the
+ * sum non-final, because it may have been created since the read.
  */
 function sumOf(answers: readonly Uint32Array[]): Uint32Array {
   const [first, ...others] = answers.filter(({ length }) => length > 0);

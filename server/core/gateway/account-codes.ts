@@ -10,15 +10,15 @@ type Account = Pick<Settlement, 'unit' | 'accountId'>;
 type Done = (codeOf: (account: Account) => number | undefined) => void;
 
 /**
- * Looks up the codes of accounts in a cut. Codes never change, so those of now will do. Each account
- * is asked for in the unit that is named, since the other parts of a spread account may be yet to
- * come. Without accounts `done` is called at once.
+ * Looks up the codes of the accounts that a trial balance must settle. Codes never change, so
+ * current records will do. Each account is read in the unit given with it, because a spread
+ * (sharded) account may not have its other parts yet. Without accounts, `done` is called at once.
  */
 export class AccountCodes implements RequestHandle {
   readonly #context: GatewayContext;
   readonly #done: Done;
   readonly #codes = new Map<bigint, number>();
-  /** Each unit that has ids left is asked for one batch at a time. */
+  /** The lookup in flight for each unit that has ids left. A unit gets one batch at a time. */
   readonly #sent = new Map<number, SentRequest>();
 
   constructor(context: GatewayContext, accounts: readonly Account[], done: Done) {

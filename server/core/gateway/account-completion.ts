@@ -8,7 +8,7 @@ import { askAccountTimes } from './result-lookups.ts';
 import { twinInChain } from './routing.ts';
 import { unitsOfParts } from './spread-parts.ts';
 
-/** The request whose accounts are completed. */
+/** The operations of a create-accounts request that its last step, `AccountCompletion`, needs. */
 export interface CompletedRequest {
   waitFor(sent: readonly RequestHandle[], next: () => void): void;
   propose(
@@ -17,20 +17,21 @@ export interface CompletedRequest {
     flags: number,
     answered: (results: Uint32Array) => void,
   ): void;
-  /** Everything is done, so the client gets its answer. */
+  /** Answers the client with the results. */
   end(): void;
   hasEnded(): boolean;
 }
 
 /**
- * Does what is left once every account of a request has a result: accounts of chains over units get
- * their times of creation, and spread accounts get their parts in all other units.
+ * The last step of a create-accounts request, once every account has a result. It reads the
+ * creation timestamps of accounts in cross-unit chains, and creates the parts of spread (sharded)
+ * accounts in all other units.
  */
 export class AccountCompletion {
   readonly #context: GatewayContext;
   readonly #records: Uint32Array;
   readonly #results: Uint32Array;
-  /** Accounts that chains over units create. */
+  /** Indexes in the request of the accounts that cross-unit chains create. */
   readonly #overUnits: ReadonlySet<number>;
   readonly #request: CompletedRequest;
 
@@ -53,8 +54,9 @@ export class AccountCompletion {
   }
 
   /**
-   * Reads the times again until all accounts are there. A unit may have its part of a spread
-   * account before the account's own unit, which another chain asks too.
+   * Reads the accounts' creation timestamps, and retries until all spread (sharded) accounts are
+   * found. While another chain creates such an account, a unit may have its part before the owning
+   * unit does.
    */
   #askTimes(events: readonly number[]): void {
     const next = () => {
@@ -68,6 +70,7 @@ export class AccountCompletion {
     );
   }
 
+  /** Whether the event is a spread (sharded) account that its owning unit has yet to create. */
   #isEarly(event: number): boolean {
     const at = event * RESULT_WORDS + ResultWord.timestamp;
     const isFound = (this.#results[at]! | this.#results[at + 1]!) !== 0;
@@ -77,9 +80,9 @@ export class AccountCompletion {
   }
 
   /**
-   * Creates the parts of spread accounts in all other units. The account's own unit, which alone
-   * decides, has answered by now. This also happens for an account that exists, because the request
-   * that created it may have ended before it got here.
+   * Creates the parts of spread (sharded) accounts in all units but the owning one, which has
+   * already decided. Accounts with the result `exists` are included, because the request that
+   * created them may have ended before this step.
    */
   #createParts(): void {
     if (this.#request.hasEnded()) return;
@@ -98,8 +101,8 @@ export class AccountCompletion {
   }
 
   /**
-   * An open chain may be about to create one of these accounts and yet fail, so this waits until
-   * there is none.
+   * Creates the parts of spread (sharded) accounts in one unit. Retries those that an unfinished
+   * chain is about to create, because that chain may still fail.
    */
   #createPartsIn(unit: number, events: readonly number[], done: () => void): void {
     this.#request.propose(unit, events, SubBatchFlag.parts, (results) => {
@@ -112,8 +115,9 @@ export class AccountCompletion {
   }
 
   /**
-   * A chain over units that has succeeded has created all parts. A chain that has not may have
-   * found an existing account.
+   * Whether a cross-unit chain is responsible for this spread (sharded) account's parts, so that
+   * none need be created. A chain that succeeded has created them all. A failed chain may have met
+   * an existing account, whose parts may be missing.
    */
   #isOfChain(event: number): boolean {
     const status = this.#results[event * RESULT_WORDS + ResultWord.status]!;
@@ -122,9 +126,9 @@ export class AccountCompletion {
   }
 
   /**
-   * True if the event's own chain has named the account before. The account then exists for this
-   * member alone, and is gone if the chain fails. An account with that id that is there all the
-   * same belongs to somebody else, and may be another one.
+   * Whether an earlier event of the same chain has this account's id. The account then exists only
+   * within that chain, and vanishes if the chain fails. A stored account with that id was created
+   * by another request, and may differ.
    */
   #isNamedBefore(event: number): boolean {
     return twinInChain(this.#records, event) >= 0;
@@ -136,6 +140,9 @@ export class AccountCompletion {
     });
   }
 
+  /**
+   * Returns the indexes of the accounts that were created or already existed, and pass the filter.
+   */
   #accountsThere(isAsked: (event: number) => boolean): number[] {
     const found: number[] = [];
     for (let event = 0; event < this.#results.length / RESULT_WORDS; event += 1) {

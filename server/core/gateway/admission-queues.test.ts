@@ -40,7 +40,7 @@ function setUp() {
   return { gateway, queues, ask, pass, written };
 }
 
-it('tells how long each answered write took, with its wait for a turn', () => {
+it('reports how long each answered write took, including its wait for admission', () => {
   const { queues, ask, pass, written } = setUp();
   const writes = ask('bulk', 3, 2 * MIB);
   const read = ask('bulk', 1, 1, queues.reads);
@@ -53,8 +53,8 @@ it('tells how long each answered write took, with its wait for a turn', () => {
   expect(written).toEqual([5, 12]);
 });
 
-describe("a caller's share", () => {
-  it('is all while it is alone, half beside another, and all again when that has gone', () => {
+describe("a caller's quota", () => {
+  it('is everything while it is alone, half beside another caller, and everything again once that has gone', () => {
     const { ask, pass } = setUp();
     const greedy = ask('greedy', 100, 128 * KIB);
     expect(greedy.underWay).toHaveLength(16);
@@ -71,7 +71,7 @@ describe("a caller's share", () => {
     expect(greedy.underWay).toHaveLength(16);
   });
 
-  it('of what waits leaves as much for others, once one has tried', () => {
+  it('of the queue leaves as much for others, once one of them has tried', () => {
     const { ask } = setUp();
     const greedy = ask('greedy', 70, MIB);
     expect(greedy.refused).toHaveLength(70 - 2 - 64);
@@ -97,7 +97,7 @@ describe("a caller's share", () => {
 });
 
 describe('small callers', () => {
-  it('begin at once though another has filled all room, until they are not small', () => {
+  it('begin at once though another has used all capacity, until they are no longer small', () => {
     const { gateway, ask } = setUp();
     ask('greedy', 70, MIB);
     gateway.hasRoom = false;
@@ -116,7 +116,7 @@ describe('small callers', () => {
   });
 });
 
-it('has large requests go unit by unit only while a small caller is there', () => {
+it('sends large requests unit by unit only while a small caller is active', () => {
   const { gateway, ask, pass } = setUp();
   ask('greedy', 3, MIB);
   pass(100);
@@ -129,7 +129,7 @@ it('has large requests go unit by unit only while a small caller is there', () =
   expect(gateway.limitParts).toHaveBeenLastCalledWith(Number.POSITIVE_INFINITY);
 });
 
-it('is idle only while no caller is present', () => {
+it('is idle only while no caller is active', () => {
   const { queues, ask, pass } = setUp();
   expect(queues.isIdle).toBe(true);
   const asked = ask('reader', 1, 1, queues.reads);

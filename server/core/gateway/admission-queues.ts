@@ -24,7 +24,11 @@ import type { Gateway } from './api.ts';
 
 export type GatewayRoom = Pick<Gateway, 'hasRoom' | 'onRoom' | 'limitParts'>;
 
-/** All requests of one sort come in here. */
+/**
+ * The admission queue for either reads or writes. It combines admission control with the gateway's
+ * memory limit: a single call is refused as `overloaded` (load shedding), and a stream waits for
+ * `onCapacity` (backpressure).
+ */
 export class AdmissionQueue {
   readonly #gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>;
   readonly #admission: Admission;
@@ -42,7 +46,10 @@ export class AdmissionQueue {
     this.#costOf = costOf;
   }
 
-  /** Asks for admission, and refuses at once if there is no room (Admission.enter). */
+  /**
+   * Requests admission, as `Admission.enter` does. If there is no capacity and `refuse` is given,
+   * calls `refuse` at once and returns null.
+   */
   enter(
     asker: Asker,
     bytes: number,
@@ -61,15 +68,19 @@ export class AdmissionQueue {
   }
 
   /**
-   * False while the gateway holds as much as it may, or the caller has its share of what may wait.
-   * What others hold never shuts a small caller out.
+   * Whether the caller may submit a request of `bytes`. False while the gateway is full or the
+   * caller has used its quota of the queue, except for a caller with little load, whom others never
+   * shut out.
    */
   hasRoomFor({ caller }: Asker, bytes = 0): boolean {
     if (this.#admission.mayWait(caller) && this.#gateway.hasRoom) return true;
     return this.#admission.isSmallBesideOthers(caller, this.#costOf(bytes));
   }
 
-  /** Call this every LATE_LOOK_MS. */
+  /**
+   * Refuses overdue requests, and calls the streams that wait for capacity. Call it every
+   * LATE_LOOK_MS.
+   */
   step(): void {
     this.#admission.step();
     this.#callWaiting();
@@ -82,12 +93,12 @@ export class AdmissionQueue {
   }
 
   /**
-   * `callback` is called once, when there may be room. Any number of streams wait with one callback
+   * Calls `callback` once, when there may be capacity again. All waiting streams share one callback
    * of the gateway.
    */
   onRoom(callback: () => void): void {
     this.#waitingForRoom.add(callback);
-    // If only the queue is full, `step` notices when there is room again.
+    // If the gateway has capacity and only the queue is full, `step` calls the waiters.
     if (this.#askedForRoom || this.#gateway.hasRoom) return;
     this.#askedForRoom = true;
     this.#gateway.onRoom(() => {
@@ -96,14 +107,15 @@ export class AdmissionQueue {
     });
   }
 
+  /** Withdraws a callback that was passed to `onCapacity`. */
   forget(callback: () => void): void {
     this.#waitingForRoom.delete(callback);
   }
 }
 
 /**
- * Reads and writes are admitted separately, so that large reads don't hold up writes, nor the other
- * way round.
+ * A server's two admission queues. Reads and writes are admitted separately, so that neither kind
+ * can starve the other.
  */
 export class AdmissionQueues {
   readonly writes: AdmissionQueue;
@@ -111,7 +123,10 @@ export class AdmissionQueues {
   readonly #admissions: Readonly<Record<'writes' | 'reads', Admission>>;
   readonly #gateway: GatewayRoom;
 
-  /** `onWritten` is told how long each answered write has taken, and `onCaller` of each new caller. */
+  /**
+   * `onWritten` receives the latency of each answered write. `onCaller` is called when a caller
+   * becomes active.
+   */
   constructor(
     gateway: GatewayRoom,
     nowMs: () => number,
@@ -143,13 +158,16 @@ export class AdmissionQueues {
     this.#admissions = { writes, reads };
   }
 
-  /** True if `step` has nothing to do until somebody asks. */
+  /** Whether `step` has nothing to do until the next request arrives. */
   get isIdle(): boolean {
     const { writes, reads } = this.#admissions;
     return [...writes.callers, ...reads.callers].length === 0 && writes.spared === null;
   }
 
-  /** Call this every LATE_LOOK_MS. It refuses requests that have waited too long. */
+  /**
+   * Refuses requests that have waited too long, and updates the limits that protect callers with
+   * little load. Call it every LATE_LOOK_MS.
+   */
   step(): void {
     this.#spareSmallCallers();
     this.writes.step();
@@ -157,8 +175,9 @@ export class AdmissionQueues {
   }
 
   /**
-   * Behind the doors nothing overtakes: even a read waits for the writes before it. So fewer writes
-   * are under way while somebody asks who writes little or nothing.
+   * Lowers the limit on writes in flight while a caller that writes little or nothing is active.
+   * After admission everything is first in, first out, so even that caller's reads would wait
+   * behind large writes.
    */
   #spareSmallCallers(): void {
     const { writes, reads } = this.#admissions;

@@ -37,8 +37,8 @@ function setUp(atOnce: number, quantum = 1) {
   return { clock, admission, begun, refused, enter, answer, places };
 }
 
-describe('requests at a server that has more to do than it can', () => {
-  it('begin in turns, a client that has just come first', () => {
+describe('requests at an overloaded server', () => {
+  it('are admitted in round robin, a new client first', () => {
     const { begun, enter, answer } = setUp(1);
     for (const name of ['a1', 'a2', 'a3', 'a4']) enter('a', name);
     for (const name of ['b1', 'b2', 'b3']) enter('b', name);
@@ -49,7 +49,7 @@ describe('requests at a server that has more to do than it can', () => {
     expect(begun).toEqual(['a1', 'a2', 'b1', 'c1', 'a3', 'b2', 'a4', 'b3']);
   });
 
-  it('take turns by caller, and within its turns by connection', () => {
+  it('are scheduled fairly by caller, and within a caller by connection', () => {
     const { begun, enter, answer } = setUp(1);
     enter('x', 'x');
     for (const line of ['a1', 'a2', 'a3', 'b1']) for (const n of 'wxyz') enter(line, line + n);
@@ -57,7 +57,7 @@ describe('requests at a server that has more to do than it can', () => {
     expect(begun.join(' ')).toBe('x a1w b1w a2w b1x a3w b1y a1x b1z');
   });
 
-  it('take turns by what they cost, not by their number', () => {
+  it('are scheduled by their cost, not by their number', () => {
     const { begun, enter, answer } = setUp(1, 4);
     enter('x', 'x');
     for (const name of ['big1', 'big2']) enter('big', name, 12);
@@ -67,7 +67,7 @@ describe('requests at a server that has more to do than it can', () => {
     expect(begun.slice(begun.indexOf('big1') + 1, -1).length).toBeGreaterThanOrEqual(8);
   });
 
-  it('are refused while their client still listens if they can be, and never begun then', () => {
+  it("are refused before their client's deadline if they can be, and then never begin", () => {
     const { clock, admission, begun, refused, enter, answer } = setUp(1);
     enter('a', 'under way');
     const call = () => begun.push('call');
@@ -99,7 +99,7 @@ describe('requests at a server that has more to do than it can', () => {
     expect([ended, admission.waitingCost]).toEqual([20_000, 0]);
   });
 
-  it('begin beside others that stand still', () => {
+  it('begin beside others that are stalled', () => {
     const { clock, admission, begun, enter, answer } = setUp(1);
     enter('a', 'stands still');
     enter('b', 'of another unit');
@@ -114,7 +114,7 @@ describe('requests at a server that has more to do than it can', () => {
     expect(begun).toContain('later');
   });
 
-  it('make room when they are given up, whether or not they had begun', () => {
+  it('free their capacity when they are abandoned, whether or not they had begun', () => {
     const { admission, begun, enter, answer } = setUp(1);
     for (const name of ['1', '2', '3', '4']) enter('a', name);
     expect(admission.waitingOf(asker('a'))).toBe(3);
@@ -127,7 +127,7 @@ describe('requests at a server that has more to do than it can', () => {
   });
 });
 
-it('gives others the room of a part that has ended, and the rest when its request ends', () => {
+it('frees the capacity of a part that has ended, and the rest when its request ends', () => {
   const { admission, begun, enter, answer, places } = setUp(4);
   enter('a', 'bundle', 4);
   for (const name of ['1', '2', '3', '4', '5']) enter('a', name);

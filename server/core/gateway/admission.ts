@@ -7,39 +7,53 @@ import { DeficitRoundRobin, type RoundRobinFlow } from './deficit-round-robin.ts
 
 export interface AdmissionOptions {
   nowMs(): number;
-  /** Less is let in when answers take longer than this on average. */
+  /** Latency target. The limit on requests in flight falls when the average latency exceeds it. */
   readonly answerMsMax: number;
-  /** The bounds for the cost of what is under way (Pace). */
+  /**
+   * Minimum, initial value and maximum of the adaptive limit on the total cost of requests in
+   * flight.
+   */
   readonly underWay: Pick<PaceOptions, 'min' | 'start' | 'max'>;
-  /** The cost of all that may wait. */
+  /** Maximum total cost of the requests that wait for admission. */
   readonly waitingMax: number;
-  /** A caller may begin requests of this cost in its turn. */
+  /**
+   * The quantum of deficit round robin: the cost that a caller may begin each time it is served.
+   */
   readonly quantum: number;
   /**
-   * A caller is small while its requests cost no more than `each` together. Such callers have a
-   * `reserve` of their own, because one large request may fill all other room.
+   * A caller counts as small while its requests cost at most `each` in total. Small callers share a
+   * `reserve` of extra capacity, because one large request may fill all the rest.
    */
   readonly small: { readonly each: number; readonly reserve: number };
-  /** Is told how long each answered request has taken, its wait for a turn included. */
+  /**
+   * Receives the latency of each answered request, including its wait for admission, and the number
+   * of client messages in it.
+   */
   readonly onAnswered?: ((tookMs: number, messages: number) => void) | undefined;
-  /** Is told when a caller comes who was not present. */
+  /** Called when a caller that was not active makes a request. */
   readonly onCaller?: (() => void) | undefined;
 }
 
-/** Room is shared among callers, and a caller's share among its connections. */
+/**
+ * The origin of a request, for fair scheduling: capacity is divided among callers, and each
+ * caller's quota among its connections.
+ */
 export interface Asker {
   readonly caller: string;
   readonly connection: string;
 }
 
-/** A request's place in the queue, from its arrival to its end. */
+/** A request's claim on the admission queue, held from its arrival until it ends. */
 export interface AdmissionTicket {
   /**
-   * Call this when the request has ended, or nobody waits for it any more. `answered` says that its
-   * duration counts as an answer time, for each of the `messages` that were bundled in it.
+   * Releases the ticket when the request has ended or was abandoned. If `answered`, its duration is
+   * recorded as the latency of each of the `messages` that were coalesced in it.
    */
   leave(answered: boolean, messages?: number): void;
-  /** A part of this cost has ended, in which so many `messages` were answered. The rest goes on. */
+  /**
+   * Releases `cost` for a part of the request that has ended early, in which `messages` were
+   * answered.
+   */
   shrink(cost: number, messages: number): void;
 }
 
@@ -49,56 +63,71 @@ interface Entry extends AdmissionTicket {
   readonly begin: (place: AdmissionTicket) => void;
   readonly refuse: ((error: EvenkeelError) => void) | null;
   readonly enteredMs: number;
-  /** The request is refused if it still waits at this time. */
+  /**
+   * Monotonic deadline for admission. A request that still waits then is refused, if it has
+   * `refuse`.
+   */
   readonly untilMs: number;
-  /** This is null if the request has never waited. */
+  /** The connection's queue that the request joined, or null if it never waited. */
   queue: Queue | null;
-  /** A request that is overdue has been under way for so long that it takes no room any more. */
+  /**
+   * `inReserve` runs on the capacity reserved for small callers. `overdue` has run for so long
+   * (ADMISSION_HELD_MS_MAX) that it no longer counts against the limit.
+   */
   state: 'waiting' | 'underWay' | 'inReserve' | 'overdue' | 'left';
   begunMs: number;
 }
 
-/** What one connection has waiting. */
+/** The requests of one connection that wait for admission, oldest first. */
 interface Queue extends RoundRobinFlow {
   entries: Entry[];
 }
 
-/** What one caller holds. */
+/** The requests and the load of one caller. */
 interface Share extends RoundRobinFlow {
   readonly caller: string;
   readonly queues: Map<string, Queue>;
-  readonly turns: DeficitRoundRobin<Queue>;
-  /** The cost of all its requests that have not left, whatever their state. */
+  readonly rotation: DeficitRoundRobin<Queue>;
+  /** Total cost of the caller's requests that have not ended, in any state. */
   cost: number;
   waitingCost: number;
   costUnderWay: number;
-  askedMs: number;
-  /** At this time the caller last asked for more than a small one does. */
+  activeMs: number;
+  /**
+   * Monotonic time at which a request last took the caller's total cost above the limit for small
+   * callers.
+   */
   largeMs: number;
 }
 
 /**
- * Lets requests begin so that answers come soon, however much is asked: the limit for what is under
- * way follows the recent answer times. A caller that is alone has all of it. While others ask too,
- * it begins nothing once it holds as much as is left free.
+ * Admission control: keeps latency low under any load, with a limit on requests in flight that
+ * adapts to recent latencies. A single caller may use the whole limit. Among several, a caller
+ * begins nothing once it holds as much as is still free.
  *
- * The rest waits here. Callers take turns, and so do the connections of each. A request that has
- * waited too long is refused, and nothing of it was begun.
+ * Other requests wait, and are served by deficit round robin over callers and over each caller's
+ * connections. A request that waits too long is refused before any of it has begun (load shedding).
  */
 export class Admission {
   readonly #options: AdmissionOptions;
-  /** Callers are here while they have requests, and for CALLER_PRESENT_MS after they asked. */
+  /**
+   * The active callers by name. A caller is active while it has requests, and for CALLER_PRESENT_MS
+   * after its last one arrived.
+   */
   readonly #shares = new Map<string, Share>();
   readonly #turns: DeficitRoundRobin<Share>;
   #costUnderWay = 0;
   #costInReserve = 0;
-  /** Requests are in the order in which they began. */
+  /** The requests that count against the limit or the reserve, in the order in which they began. */
   #begun = new Set<Entry>();
   #waiting = 0;
   #waitingCost = 0;
   #isLettingIn = false;
   readonly #pace: Pace;
-  /** All but this caller begin nothing while they have `underWayMax` under way. */
+  /**
+   * A protected caller, or null. Every other caller begins nothing while it has a cost of
+   * `underWayMax` in flight.
+   */
   spared: { readonly caller: string; readonly underWayMax: number } | null = null;
 
   constructor(options: AdmissionOptions) {
@@ -108,9 +137,10 @@ export class Admission {
   }
 
   /**
-   * Calls `begin` at once or later, or `refuse` instead if that takes too long; without `refuse`
-   * the request waits on. Neither is called once the request has left. `leftMs` is how long the
-   * client will still wait: it must be told in time that nothing was begun.
+   * Calls `begin` when the request is admitted, which may be at once, or `refuse` if it waits too
+   * long. Without `refuse` it waits indefinitely. Neither is called after the ticket is released.
+   * `leftMs` is the time until the client's deadline: the refusal must reach the client before
+   * that.
    */
   enter(
     { caller, connection }: Asker,
@@ -121,7 +151,7 @@ export class Admission {
   ): AdmissionTicket {
     const nowMs = this.#options.nowMs();
     const share = this.#shareOf(caller);
-    share.askedMs = nowMs;
+    share.activeMs = nowMs;
     share.cost += cost;
     if (share.cost > this.#options.small.each) share.largeMs = nowMs;
     const entry: Entry = {
@@ -143,7 +173,7 @@ export class Admission {
     return entry;
   }
 
-  /** The cost of everything that waits for its turn. */
+  /** Total cost of the requests that wait for admission. */
   get waitingCost(): number {
     return this.#waitingCost;
   }
@@ -152,23 +182,31 @@ export class Admission {
     return this.#shares.keys();
   }
 
-  /** Counts the connection's requests that wait for their turn. */
+  /** Returns the number of the connection's requests that wait for admission. */
   waitingOf({ caller, connection }: Asker): number {
     return this.#shares.get(caller)?.queues.get(connection)?.waiting ?? 0;
   }
 
-  /** Whoever asks this is present from then on, so that others make room for its next try. */
+  /**
+   * Whether the caller may queue another request. Also marks the caller as active, so that others
+   * leave capacity for its next attempt.
+   */
   mayWait(caller: string): boolean {
     const { waitingCost } = this.#shareOf(caller);
     return this.#isWithinShare(waitingCost, this.#options.waitingMax - this.#waitingCost);
   }
 
-  /** True if others ask too, and the caller would be small even with `cost` more. */
+  /**
+   * Whether other callers are active, and this caller would stay within the limit for small callers
+   * with `cost` more.
+   */
   isSmallBesideOthers(caller: string, cost: number): boolean {
     return this.#shareOf(caller).cost + cost <= this.#options.small.each && this.#shares.size > 1;
   }
 
-  /** True if the caller holds more than a small one, or has of late. */
+  /**
+   * Whether the caller exceeds the cost limit for small callers, or did within CALLER_PRESENT_MS.
+   */
   isLarge(caller: string): boolean {
     const share = this.#shares.get(caller);
     if (share === undefined) return false;
@@ -177,14 +215,14 @@ export class Admission {
   }
 
   /**
-   * Call this now and then. It refuses requests that have waited too long, and lets others begin
-   * beside those that take long.
+   * Periodic upkeep: refuses requests that have waited too long, stops counting very slow ones
+   * against the limit, and forgets idle callers.
    */
   step(): void {
     const nowMs = this.#options.nowMs();
     this.#begun = renewed(this.#begun);
-    // A slow request may belong to a unit that stands still, and must not hold up those of all
-    // others.
+    // A slow request may be waiting for a stalled unit, and must not block the requests for other
+    // units.
     for (const entry of this.#begun) {
       if (nowMs - entry.begunMs < ADMISSION_HELD_MS_MAX) break;
       this.#release(entry);
@@ -195,14 +233,14 @@ export class Admission {
     for (const share of this.#shares.values()) {
       for (const [connection, queue] of share.queues) {
         invariant(queue.waiting === queue.entries.length, 'a queue has lost count of its requests');
-        invariant(queue.isInLine || queue.waiting === 0, 'requests wait without a turn');
-        if (queue.isInLine) this.#refuseLate(queue, nowMs);
+        invariant(queue.isActive || queue.waiting === 0, 'requests wait without a turn');
+        if (queue.isActive) this.#refuseLate(queue, nowMs);
         else share.queues.delete(connection);
       }
       if (share.waiting > 0) continue;
-      // This takes connections out of the line that have nothing waiting.
-      share.turns.current();
-      const hasGone = share.cost === 0 && nowMs - share.askedMs >= CALLER_PRESENT_MS;
+      // Called for its side effect: it drops connections with no waiting request from the rotation.
+      share.rotation.current();
+      const hasGone = share.cost === 0 && nowMs - share.activeMs >= CALLER_PRESENT_MS;
       if (!hasGone) continue;
       invariant(share.costUnderWay === 0 && share.waitingCost === 0, 'a caller goes with requests');
       this.#shares.delete(share.caller);
@@ -229,14 +267,14 @@ export class Admission {
     const share: Share = {
       caller,
       queues: new Map(),
-      turns: new DeficitRoundRobin(this.#options.quantum),
+      rotation: new DeficitRoundRobin(this.#options.quantum),
       waiting: 0,
       credit: 0,
-      isInLine: false,
+      isActive: false,
       cost: 0,
       waitingCost: 0,
       costUnderWay: 0,
-      askedMs: this.#options.nowMs(),
+      activeMs: this.#options.nowMs(),
       largeMs: Number.NEGATIVE_INFINITY,
     };
     this.#options.onCaller?.();
@@ -252,7 +290,10 @@ export class Admission {
     return free > (this.#shares.size > 1 ? held : 0);
   }
 
-  /** The size of the next request doesn't count here, or a large one might never begin. */
+  /**
+   * Whether the caller may begin another request. That request's cost is ignored, because a large
+   * one might otherwise never begin.
+   */
   #mayBegin({ caller, costUnderWay }: Share): boolean {
     const { spared } = this;
     if (spared !== null && costUnderWay >= spared.underWayMax && caller !== spared.caller)
@@ -260,7 +301,10 @@ export class Admission {
     return this.#isWithinShare(costUnderWay, this.#free);
   }
 
-  /** A request passes those of others only if all of it lies within its caller's share. */
+  /**
+   * Whether a new request may begin without queueing. It overtakes other callers' waiting requests
+   * only if its whole cost fits its caller's quota.
+   */
   #needsNoTurn({ share, cost }: Entry): boolean {
     if (share.waiting > 0 || !this.#mayBegin(share)) return false;
     return this.#waiting === 0 || share.costUnderWay + cost <= this.#free - cost;
@@ -275,13 +319,13 @@ export class Admission {
     const { share } = entry;
     let queue = share.queues.get(connection);
     if (queue === undefined) {
-      queue = { entries: [], waiting: 0, credit: 0, isInLine: false };
+      queue = { entries: [], waiting: 0, credit: 0, isActive: false };
       share.queues.set(connection, queue);
     }
     entry.queue = queue;
     queue.entries.push(entry);
     this.#countWaiting(entry, 1);
-    share.turns.join(queue);
+    share.rotation.join(queue);
     this.#turns.join(share);
   }
 
@@ -346,8 +390,8 @@ export class Admission {
   }
 
   /**
-   * A request that begins may end at once, as a malformed one does. That must not let the next one
-   * in by itself, or the two methods would call each other without end.
+   * Admits waiting requests, with a guard against recursion: an admitted request may end at once,
+   * as a malformed one does, and that calls this method again.
    */
   #next(): void {
     if (this.#isLettingIn) return;
@@ -360,14 +404,14 @@ export class Admission {
   }
 
   /**
-   * A caller keeps its turn while its share is full. If it were passed over, whoever sends the
-   * largest requests would get the most.
+   * Admits requests in deficit round robin order while there is capacity. It stops at a caller
+   * whose quota is full: skipping that caller would favour whoever sends the largest requests.
    */
   #letIn(): void {
     while (this.#free > 0) {
       const share = this.#turns.current();
       if (share === undefined || !this.#mayBegin(share)) return;
-      const queue = share.turns.current();
+      const queue = share.rotation.current();
       invariant(queue !== undefined, 'a caller has its turn, and none of its connections waits');
       const entry = queue.entries.shift()!;
       share.credit -= entry.cost;
@@ -378,6 +422,9 @@ export class Admission {
   }
 }
 
+/**
+ * Returns the retryable `overloaded` error, which guarantees that nothing of the request was begun.
+ */
 export function overloaded(
   why = 'this server has more requests than it can handle',
 ): EvenkeelError {

@@ -3,24 +3,24 @@ import type { EvenkeelError } from '../error.ts';
 import type { AccountsRequest, AccountTransfersRequest, TransferQuery } from '../reads/query.ts';
 
 /**
- * A server as its gRPC services see it: packed events go in, and packed results come out in the
- * same order. Any server takes any request. Nothing here blocks: `done` is called later, exactly
- * once, unless the request was cancelled before.
+ * The ledger's API as the gRPC services see it: packed events go in, and packed results come out in
+ * the same order. Any server takes any request. No method blocks: `done` is called later, exactly
+ * once, unless the request is cancelled first.
  */
 export interface Gateway {
   /**
-   * `records` has RECORD_WORDS for each account, and at most EVENTS_PER_REQUEST_MAX accounts. The
-   * result has RESULT_WORDS for each.
+   * Creates accounts. `records` has RECORD_WORDS for each of at most EVENTS_PER_REQUEST_MAX
+   * accounts, and the result has RESULT_WORDS for each.
    */
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle;
   /**
-   * The notes of the transfers follow their records (noted-records.ts). The result has
-   * RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`.
+   * Creates transfers. In `records` their notes follow the last record (noted-records.ts). The
+   * result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`.
    *
-   * The transfers of a `bundle` have one route (bundle.ts) and different callers, so none waits for
-   * another's result: those that would have to wait have the status 0, and must be sent again one by
-   * one. If each has come in a message of its own, `messages` is their count, by which the request is
-   * counted and limited.
+   * `progress` marks a coalesced request: transfers of independent callers that have the same route
+   * (bundle.ts). None of them waits for another's result. One that would have to wait gets status
+   * 0, and must be sent again alone. If each came in its own client message, `messages` is their
+   * number, which counts towards the gateway's load.
    */
   createTransfers(
     records: Uint32Array,
@@ -30,12 +30,16 @@ export interface Gateway {
     bundle?: BundleProgress,
     messages?: number,
   ): RequestHandle;
-  /** Unless this is true, the transfers of a bundle must have the same credit unit too. */
+  /**
+   * Whether transfers may be coalesced into one request if they only share the debit account's
+   * unit. Otherwise they must share the credit account's unit too.
+   */
   readonly bundlesByDebitUnit?: boolean;
   /**
-   * `ids` has four words for each account. The result has the records of those found, in the order
-   * of the ids. Linearizable. A `consistent` read has whole transfers and chains
-   * (consistent-read.ts). It fails with `unavailable` after READ_WAIT_MS_MAX.
+   * Looks up accounts by id (4 words each). The result has the records of those found, in the order
+   * of the ids. Linearizable in each unit. A `consistent` read is also a snapshot across units,
+   * which shows only whole transfers and chains, and fails with `unavailable` after
+   * READ_WAIT_MS_MAX.
    */
   lookupAccounts(
     ids: Uint32Array,
@@ -44,9 +48,10 @@ export interface Gateway {
     consistent?: boolean,
   ): RequestHandle;
   /**
-   * The result has the rows (TRANSFER_ROW_WORDS) of the transfers found, in the order of the ids.
-   * Every unit is asked. Linearizable, and `consistent` as for accounts. A plain look-up that gets
-   * the transfers' records as they were `sent` needs only the units that could have booked these.
+   * Looks up transfers by id in all units. The result has the rows (TRANSFER_ROW_WORDS) of those
+   * found, in the order of the ids. Linearizable in each unit, and a snapshot across units if
+   * `consistent`. Given the transfers' records as they were `sent`, an ordinary read asks only the
+   * units that could have booked them.
    */
   lookupTransfers(
     ids: Uint32Array,
@@ -56,59 +61,75 @@ export interface Gateway {
     sent?: Uint32Array,
   ): RequestHandle;
   /**
-   * The result has the account's current record (RECORD_WORDS), then its transfers' rows
-   * (TRANSFER_ROW_WORDS), each followed by BALANCES_WORDS if `balances`. It is empty if there is no
-   * such account. Linearizable.
+   * Reads a page of an account's statement: its current record (RECORD_WORDS), then its transfers'
+   * rows (TRANSFER_ROW_WORDS), each followed by BALANCES_WORDS if `balances`. The result is empty
+   * if the account does not exist. Linearizable.
    */
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle;
   /**
-   * Reads the first page of `accountTransfers` for each query, all in one consistent read. None may
-   * be of a spread account. Accounts that don't exist are left out.
+   * Reads the first page of `accountTransfers` for each query, all from one snapshot across units.
+   * Spread (sharded) accounts are not allowed. Accounts that don't exist are left out.
    */
   consistentStatements(
     queries: readonly AccountTransfersRequest[],
     done: StatementsDone,
   ): RequestHandle;
   /**
-   * The result has the account's balances (BALANCE_WORDS) after everything booked up to
-   * `timestamp`, where 0n means now. It is empty if there was no such account at that time.
-   * Linearizable.
+   * Reads an account's balances (BALANCE_WORDS) after everything booked up to `timestamp`, where 0n
+   * means now. The result is empty if the account did not exist then. Linearizable.
    */
   accountBalance(accountId: Uint32Array, timestamp: bigint, done: GatewayDone): RequestHandle;
-  /** The result has account records from all units, or from the one that is named. Linearizable. */
+  /**
+   * Reads a page of the account records that match the query, from all units or from the one that
+   * it names. Linearizable.
+   */
   queryAccounts(query: AccountsRequest, done: PageDone): RequestHandle;
-  /** The result has transfer rows (TRANSFER_ROW_WORDS) from all units. Linearizable. */
+  /**
+   * Reads a page of the transfer rows (TRANSFER_ROW_WORDS) that match the query, from all units or
+   * from the one that it names. Linearizable.
+   */
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle;
   /**
-   * Gives the notes for rows that another read has given, and so checks no rights. Fails with
-   * `unavailable` after READ_WAIT_MS_MAX. Linearizable.
+   * Reads the notes (remittance data) of transfer rows. It checks no access rights, because the
+   * rows come from an earlier, authorized read. Fails with `unavailable` after READ_WAIT_MS_MAX.
+   * Linearizable.
    */
   readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle;
-  /** Gives a result for each id, once the erasures are committed. */
+  /**
+   * Erases the notes (remittance data) of transfers. Reports a result for each id once the erasures
+   * are committed.
+   */
   eraseNotes(request: ErasureRequest, done: ErasureDone): RequestHandle;
   /**
-   * The result has the open crossings of a home unit, oldest first, in rows of CROSSING_WORDS
-   * (unit/open-crossings.ts). Fails with `invalid_request` if there is no such unit. Linearizable.
+   * Lists the unfinished cross-unit transfers (crossings) that a unit has opened, oldest first, in
+   * rows of CROSSING_WORDS. Fails with `invalid_request` if there is no such unit. Linearizable.
    */
   openCrossings(query: CrossingsQuery, done: GatewayDone): RequestHandle;
   /**
-   * Adds up all accounts of all units as of one consistent cut, and tells whether they balance.
-   * `epoch` names an earlier cut, and 0 takes a new one. Fails with `invalid_request` if there is
-   * no such epoch yet, and with `epoch_gone` if it is no longer kept. A `ledger` other than 0
-   * leaves out the sums of all others; it must exist.
+   * Sums all accounts of all units at one consistent cut, and reports whether they balance. `epoch`
+   * is the number of an earlier cut, or 0 to take a new one. Fails with `invalid_request` for a
+   * future epoch, and with `epoch_gone` for one that is no longer kept. A `ledger` other than 0
+   * must exist, and limits the result to that ledger.
    */
   trialBalance(epoch: number, done: TrialBalanceDone, ledger?: number): RequestHandle;
   /**
-   * False while the gateway holds as much as it may: read no further requests until `onRoom` is
-   * called.
+   * The backpressure signal: false while the gateway holds its maximum of unanswered requests or
+   * bytes. Read no further requests until `onCapacity` calls back.
    */
   readonly hasRoom: boolean;
+  /** Calls back once, when a request has ended and the gateway has capacity again. */
   onRoom(callback: () => void): void;
-  /** From now on a request begins no further part while it has so much under way in other units. */
+  /**
+   * Sets the pacing limit for writes: a request sends no further sub-batch to a unit while it has
+   * `bytesMax` bytes in flight. Infinity turns pacing off.
+   */
   limitParts(bytesMax: number): void;
 }
 
-/** Readers and writers get this part of a gateway. */
+/**
+ * The methods of a gateway that read and write accounts and transfers, without those for notes,
+ * operations and load.
+ */
 export type LedgerGateway = Omit<
   Gateway,
   | 'readNotes'
@@ -126,20 +147,23 @@ export const NO_WORDS = new Uint32Array(0);
 export const NO_TOKEN = new Uint8Array(0);
 
 export interface CrossingsQuery {
-  /** Units are numbered from 1. */
+  /** The unit that opened the cross-unit transfers. Units are numbered from 1. */
   readonly unit: number;
   readonly minAgeMs: number;
-  /** The limit is at least 1. */
+  /** Maximum number of rows, at least 1. */
   readonly limit: number;
 }
 
-/** An account's page is as `accountTransfers` gives it. */
+/**
+ * One page of an account's statement: the account record and transfer rows, and the next page's
+ * token.
+ */
 export interface StatementPage {
   readonly words: Uint32Array;
   readonly token: Uint8Array;
 }
 
-/** The numbers are those of ledger.proto. */
+/** The outcome of erasing one transfer's note. The numbers match ledger.proto. */
 export const ErasureStatus = {
   erased: 1,
   alreadyErased: 2,
@@ -149,37 +173,51 @@ export const ErasureStatus = {
 } as const;
 
 export interface ErasureRequest {
-  /** Each id has four words. There are at most ERASED_IDS_MAX. */
+  /** The transfers whose notes to erase: 4 words for each id, and at most ERASED_IDS_MAX ids. */
   readonly ids: Uint32Array;
-  /** Transfers of other ledgers count as not found. */
+  /**
+   * Whether the caller may erase notes in a ledger. Transfers of other ledgers count as not found.
+   */
   readonly isAllowed: (ledger: number) => boolean;
-  /** Nothing is erased, and the results say what would be. */
+  /** If true, nothing is erased, and the results report what would be. */
   readonly isDryRun: boolean;
 }
 
 export interface ErasureResult {
   readonly status: (typeof ErasureStatus)[keyof typeof ErasureStatus];
-  /** The ledgers of the notes. Several units may each have booked a transfer with the id. */
+  /**
+   * The ledgers of the notes that were found. There can be several, because different units may
+   * each have booked a transfer with the id.
+   */
   readonly ledgers: readonly number[];
 }
 
 export type ErasureDone = Done<readonly ErasureResult[]>;
 
-/** Each row has its packed note (ledger/note.ts), that of its pending transfer, or null. */
+/**
+ * For each transfer row, its packed note, or else that of its pending transfer, or null if there is
+ * none.
+ */
 export type RowNotes = readonly (Uint32Array | null)[];
 export type NotesDone = Done<RowNotes>;
 
-/** With an error the answer is empty, or null. */
+/**
+ * The completion callback of a gateway request. With an error, the answer is usually empty or null.
+ */
 export type Done<Answer> = (error: EvenkeelError | null, answer: Answer) => void;
 export type TrialBalanceDone = Done<TrialBalance | null>;
 export type GatewayDone = Done<Uint32Array>;
 /**
- * These transfers of a bundle have ended before the rest. `results` has room for all. What the request
- * ends with, be it an error, does not concern them.
+ * Reports the indexes of transfers that have ended before the rest of their coalesced request.
+ * `results` is laid out for the whole request. The request's final outcome, even an error, does not
+ * apply to them.
  */
 export type BundleProgress = (ended: readonly number[], results: Uint32Array) => void;
 export type StatementsDone = Done<readonly StatementPage[]>;
-/** The next page goes on at `nextPageToken`, which is empty after the last page. */
+/**
+ * The completion callback of a paged read. `nextPageToken` requests the next page, and is empty
+ * after the last one.
+ */
 export type PageDone = (
   error: EvenkeelError | null,
   words: Uint32Array,
@@ -187,8 +225,8 @@ export type PageDone = (
 ) => void;
 
 /**
- * The caller cancels when it has lost interest. What was proposed may still take effect, so the
- * outcome is unknown.
+ * Cancels a request whose answer is no longer wanted. A write that was already proposed may still
+ * take effect, so its outcome is unknown.
  */
 export interface RequestHandle {
   cancel(): void;

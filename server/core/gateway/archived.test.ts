@@ -117,7 +117,7 @@ it.each([1n, TIMED + 1n])('answers posts without accounts of old holds from id %
   expect(send(...chain)).toEqual([S.exists, S.linked_event_failed]);
 });
 
-it('gives the credit side of a transfer whose debit side alone is archived', () => {
+it('returns the credit side of a transfer whose debit side alone is archived', () => {
   const { archive, send, lookUp } = newCluster(1);
   send({ id: 1n, debit: A, credit: B }, { id: 2n, debit: A, credit: C });
   archive([1, 3]);
@@ -145,7 +145,7 @@ it('says that the note of a hold is archived once it is posted, and still erases
   expect([erase(1n), erase(1n), erase(TIMED)]).toEqual([erased, alreadyErased, archived]);
 });
 
-it('gives and erases notes that lie in a unit without the rows of their transfers', () => {
+it('reads and erases notes that are stored in a unit without the rows of their transfers', () => {
   const { archive, sendNoted, noteOf, erase } = newCluster(4);
   sendNoted(
     { id: 1n, debit: A, credit: B, flags: linked },
@@ -158,7 +158,7 @@ it('gives and erases notes that lie in a unit without the rows of their transfer
   expect([erase(3n), erase(3n)]).toEqual([erased, archived]);
 });
 
-it('begins a consistent read again that a horizon has overtaken', () => {
+it('restarts a consistent read that the archive horizon has overtaken', () => {
   const { cluster, archive, send } = newCluster(3);
   send({ id: 1n, debit: A, credit: B });
   const read = () => {
@@ -171,7 +171,7 @@ it('begins a consistent read again that a horizon has overtaken', () => {
   expect([before, read()]).toEqual([0, 1]);
 });
 
-it('does not tell by `archived` that an account outside the grants exists', () => {
+it('does not reveal by `archived` that an account outside the grants exists', () => {
   const stored = packAccounts([accountOf({ id: A, ledger: 1 }), accountOf({ id: B, ledger: 2 })]);
   const fail = (_: unknown, done: (error: Error, none: []) => void) =>
     done(new ArchivedError(1n), []);

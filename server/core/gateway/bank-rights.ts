@@ -1,4 +1,5 @@
-// In a reserved ledger, only a lender creates the bank's accounts and books the bank's transfers.
+// Authorization for ledgers that are reserved for the bank: only a caller with the role `lender`
+// may create the bank's accounts there, or book the bank's transfers. Other callers are *barred*.
 
 import { isBlocking } from '../../../ledger/block.ts';
 import { isUnnamed } from '../../../ledger/doubt.ts';
@@ -25,7 +26,10 @@ import { isBarred, type Rights } from '../access/rights.ts';
 
 const { closingDebit, closingCredit, postPendingTransfer, voidPendingTransfer } = TransferFlag;
 
-/** True if the account record has an id that the bank would make, in a ledger that is barred. */
+/**
+ * Whether the caller may not create this account, because its id has the form of the bank's ids,
+ * its ledger is reserved, and the caller is no lender there.
+ */
 export function isBarredAccount(rights: Rights, records: Uint32Array, at: number): boolean {
   const ledger = records[at + AccountWord.ledger]!;
   if (!isBarred(rights, ledger)) return false;
@@ -34,8 +38,10 @@ export function isBarredAccount(rights: Rights, records: Uint32Array, at: number
 }
 
 /**
- * True if the transfer or row is the bank's, changes an overdraft limit or closes a deposit, in a ledger that is barred. Blocks
- * have a role of their own. A customer's payment is told from these by a few of its words.
+ * Whether the caller may not book this transfer (a record or stored row), because it needs the role
+ * `lender` in a reserved ledger: it is one of the bank's transfers, changes an overdraft limit or
+ * closes a deposit. Account blocks (freezes) are exempt, since they have their own role. A few word
+ * tests rule out ordinary payments cheaply.
  */
 export function isBarredTransfer(rights: Rights, records: Uint32Array, at: number): boolean {
   const codeAndFlags = records[at + TransferWord.codeAndFlags]!;
@@ -59,7 +65,10 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
   );
 }
 
-/** A lender needs no role `overdrawer` to take an overdraft's interest or its limit from the customer's account. */
+/**
+ * Whether the transfer is a lender's debit of overdraft interest or of the overdraft limit from a
+ * customer's account. Such a debit does not need the role `overdrawer`.
+ */
 export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: number): boolean {
   const { debitAccountId: debit, creditAccountId: credit, ledger } = transferFieldsAt(records, at);
   const isOfOverdraft =
@@ -68,16 +77,21 @@ export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: numb
   return isOfOverdraft && lends.touches(ledger);
 }
 
-/** A row that is no hold may only share its id with the writer's own hold in another unit. */
+/**
+ * Whether the row is a pending transfer that the caller may not post or void without the role
+ * `lender`. Other rows bar nothing: they may merely share an id with the caller's own pending
+ * transfer in another unit.
+ */
 export function isBarredHold(rights: Rights, rows: Uint32Array, at: number): boolean {
   const isHold = ((rows[at + TransferWord.codeAndFlags]! >>> 16) & TransferFlag.pending) !== 0;
   return isHold && isBarredTransfer(rights, rows, at);
 }
 
 /**
- * A look-up shows the oldest transfer with an id. A writer can use a derived id in another unit before the
- * bank does, and would then end the bank's hold unseen. So such a post or void gets what it leaves out from the
- * row that was judged. The bank's other ids can't be guessed.
+ * Fills in the accounts and ledger that a post or void omits from the row that authorization has
+ * checked, if the pending id has the bank's derived (predictable) form. A lookup shows only the
+ * oldest transfer with an id. So a writer could use such an id first in another unit, pass the
+ * check, and end the bank's pending transfer. The bank's other ids can't be guessed.
  */
 export function pinToRow(records: Uint32Array, at: number, rows: Uint32Array, row: number): void {
   if (!hasDerivedForm(toBigInt(records, at + TransferWord.pendingId))) return;
@@ -86,7 +100,10 @@ export function pinToRow(records: Uint32Array, at: number, rows: Uint32Array, ro
   records[at + TransferWord.ledger] ||= rows[row + TransferWord.ledger]!;
 }
 
-/** Gives the posts and voids that leave out so much that only their holds can be judged. */
+/**
+ * Returns the indexes of the posts and voids that omit an account or a relevant ledger, so that
+ * their pending transfers must be looked up to authorize them.
+ */
 export function eventsToLookUp(records: Uint32Array, count: number): number[] {
   const events: number[] = [];
   for (let event = 0, at = 0; event < count; event += 1, at += RECORD_WORDS) {
@@ -101,7 +118,7 @@ export function eventsToLookUp(records: Uint32Array, count: number): number[] {
   return events;
 }
 
-/** Reads the transfer or row that begins at `at`. */
+/** Decodes the transfer record or row that begins at word `at`. */
 export function transferFieldsAt(
   records: Uint32Array,
   at = 0,

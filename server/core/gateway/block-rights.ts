@@ -13,12 +13,13 @@ import type { Rights } from '../access/rights.ts';
 import type { Scope } from '../access/scope.ts';
 import { isLendersDebit } from './bank-rights.ts';
 
-/** A transfer with any other flag may credit less than its amount, or nothing yet. */
+/** The only flags with which a transfer is certain to credit its full amount at once. */
 const OF_SURE_CREDITS = TransferFlag.linked | TransferFlag.noted | TransferFlag.overdrawing;
 
 /**
- * Gives the scope that both accounts of the transfer must lie in. Its flags are enough to tell: the
- * ledger lifts a block only by a void with a blocking flag, and moves no money by a transfer with one.
+ * Returns the caller's scope that must contain both accounts of the transfer: the compliance scope
+ * for a block (freeze) or its lifting, and the write scope otherwise. The flags suffice, because
+ * only a void with a blocking flag lifts a block, and no transfer with such a flag moves money.
  */
 export function scopeOfTransfer(rights: Rights, records: Uint32Array, at: number): Scope {
   return isBlocking(records, at) ? rights.complies : rights.writes;
@@ -29,8 +30,9 @@ export function isOverdrawing(records: Uint32Array, at: number): boolean {
 }
 
 /**
- * Gives the places of the overdrawing transfers that need the role `overdrawer`. Those don't whose
- * chain credits their account with all that it may take from there: the money only passes through.
+ * Returns the word offsets of the overdrawing transfers that need the role `overdrawer`. A transfer
+ * is exempt if its chain credits the account with at least as much as it debits, so that the money
+ * only passes through.
  */
 export function overdraftsIn(records: Uint32Array, count: number): number[] {
   const overdrafts: number[] = [];
@@ -63,7 +65,10 @@ function flagsAt(records: Uint32Array, at: number): number {
   return records[at + TransferWord.codeAndFlags]! >>> 16;
 }
 
-/** Finds the first transfer that needs a role which the caller lacks altogether. */
+/**
+ * Returns the index of the first transfer that needs a role which the caller has in no ledger, with
+ * the text for the error, or null.
+ */
 export function firstWithoutRole(
   rights: Rights,
   records: Uint32Array,
@@ -86,14 +91,18 @@ export function firstWithoutRole(
   return null;
 }
 
-/** The account record has the id of the spread account that some ledger's blocks stand against. */
+/**
+ * Whether the account record has the id of a ledger's block account, the counter-account of all
+ * blocks (freezes) in that ledger.
+ */
 export function isBlockAccountId(records: Uint32Array, at: number): boolean {
   return records[at + 1] === BLOCK_ACCOUNT_MARK && isSpreadId(records, at);
 }
 
 /**
- * Such an account may be created only as `blockAccount` of the client makes it. Otherwise a writer
- * could take the id, and so keep blocks out of a ledger.
+ * Whether the caller may create this block account (the counter-account of a ledger's freezes). It
+ * must be exactly as the client library creates it, or a writer could take the id and so prevent
+ * all blocks in the ledger.
  */
 export function mayCreateBlockAccount(rights: Rights, records: Uint32Array, at: number): boolean {
   const isAsMeant =

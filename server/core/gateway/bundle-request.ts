@@ -12,11 +12,10 @@ import { pickTransfers } from './noted-records.ts';
 import { SubBatchPacker } from './sub-batch-packer.ts';
 
 /**
- * Books transfers of different callers that begin in one unit and may cross to any (bundle.ts).
- *
- * They go there in one sub-batch. Its leader reports each result as soon as it has it, so no transfer
- * waits for the far unit of another. What that one try leaves undecided goes on in a request for
- * each far unit.
+ * Books a coalesced request: transfers of independent callers that share the debit account's unit,
+ * but credit several units. They go to the debit unit in one sub-batch, whose leader reports each
+ * result as soon as it has it, so no transfer waits for another's credit unit. Transfers that this
+ * attempt leaves undecided continue in one `EventRequest` for each credit unit.
  */
 export class BundleRequest implements RequestHandle {
   readonly #context: GatewayContext;
@@ -26,8 +25,9 @@ export class BundleRequest implements RequestHandle {
   readonly #progress: BundleProgress;
   readonly #done: GatewayDone;
   readonly #sent = new Set<RequestHandle>();
-  /** The first try has yet to report these transfers. */
+  /** Indexes of the transfers whose result the first attempt has yet to report. */
   #awaited: number[] = [];
+  /** Number of transfers that have not ended. */
   #unsettled: number;
 
   constructor(
@@ -69,7 +69,7 @@ export class BundleRequest implements RequestHandle {
     for (const event of this.#awaited) {
       const at = event * RESULT_WORDS;
       const status = results[at + ResultWord.status]!;
-      // A note that is sent again must be compared with the stored one (repeated-notes.ts).
+      // A repeated transfer's note must be compared with the stored one, which `EventRequest` does.
       const isRepeatedNote =
         status === TransferStatus.exists && isNoted(this.#records, event * RECORD_WORDS);
       if (status === InternalStatus.crossing_opened) awaited.push(event);
@@ -91,7 +91,8 @@ export class BundleRequest implements RequestHandle {
     for (const events of Map.groupBy(all, farUnitOf).values()) {
       const answered: GatewayDone = (error, results) => {
         this.#sent.delete(request);
-        // After an error they have no result. Each is then sent alone, and fails alone.
+        // After an error the transfers keep status 0. The caller then resends each alone, so that
+        // each fails alone.
         for (const [i, event] of error === null ? events.entries() : [])
           copyWords(results, i * RESULT_WORDS, this.#results, event * RESULT_WORDS, RESULT_WORDS);
         this.#end(events);

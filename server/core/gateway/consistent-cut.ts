@@ -1,27 +1,35 @@
 import type { CrossingReport } from '../reads/crossing-report.ts';
 import { Runs } from '../reads/runs.ts';
 
-/** One unit's part of a cut. */
+/** One unit's position in a consistent cut across all units. */
 export interface UnitCut {
-  /** The cut lies after the entry of this index. */
+  /** Index of the unit's last log entry that the cut includes. */
   readonly index: number;
-  /** These crossings of the unit are open there, and the cut has their decision. */
+  /**
+   * The unit's cross-unit transfers (crossings) that are still open at `index`, but were decided
+   * within the cut.
+   */
   readonly decided: Runs;
 }
 
-/** An entry of a unit's log. Index 0 is before every cut, and Infinity is after every cut. */
+/**
+ * The position of an entry in a unit's log. Index 0 is before every cut, and Infinity is after
+ * every cut.
+ */
 interface Moment {
   readonly unit: number;
   readonly index: number;
 }
 
 /**
- * Finds the newest cut in which no unit has taken a crossing that is not opened yet, or completed
- * one that is not decided yet. Reports and cuts ascend by unit, from 1.
+ * Finds the newest consistent cut of the units' logs: no unit has received a cross-unit transfer
+ * (crossing) that is not yet opened, or completed one that is not yet decided. Reports and results
+ * are ordered by unit, from 1.
  *
- * All marks must have been set before any report was asked for. The real state of the cluster at a
- * moment between the two is such a cut, and the newest one can't be older in any unit. So it lies
- * within the reports, and contains all causes of what the units did before their marks.
+ * Every unit must have started its journal of crossings before any report was requested. The
+ * cluster's real state between those two moments is then a consistent cut, and the newest one is no
+ * older in any unit. So it is within the reports, and includes all causes of what the units did
+ * before their journals began.
  */
 export function consistentCut(reports: readonly CrossingReport[]): UnitCut[] {
   const ends = reports.map(({ index }) => index);
@@ -69,8 +77,9 @@ function causesAndEffects(
 }
 
 /**
- * Follows consecutive crossings along their routes to where they were decided. `found` gets them in
- * pieces: each has `count` crossings, and begins `skipped` after the first.
+ * Follows `total` consecutive cross-unit transfers (crossings) along their routes to the log
+ * entries that decided them. `found` is called for each run with one decision: `count` crossings,
+ * starting `skipped` after `first`.
  */
 function findDecisions(
   reports: readonly CrossingReport[],

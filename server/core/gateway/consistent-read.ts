@@ -1,23 +1,26 @@
 /**
- * A consistent read shows the ledger after a set of whole transfers and chains. It writes nothing
- * to any log, and no writer waits for it. It first finds out as of where each unit is to answer,
- * and then runs the plain read, whose requests it sends with that place attached.
+ * A consistent read is a snapshot read across units: it shows only whole transfers and chains. It
+ * writes to no log, and blocks no writer. It first finds a log position for each unit, and then
+ * runs the ordinary read with those positions attached to its requests.
  *
- * A read of accounts asks their units twice whether the accounts are quiet. If no crossing is open
- * on them and none has changed between the rounds, the first round has seen them as they all were
- * at one real moment. One round is enough for a single unit.
+ * A read of accounts first tries a double collect: it asks their units twice whether the accounts
+ * are quiet. If no cross-unit transfer (crossing) is open on them, and none has changed between the
+ * rounds, the first round saw them as they all were at one real moment. A single unit needs one
+ * round.
  *
- * Otherwise, and for transfers, whose units are unknown, the read takes a cut of all units. Each
- * unit sets a mark, from which it notes what it does about crossings (reads/crossing-journal.ts),
- * and in a second round reports that. The reports always contain a cut in which every effect has
- * its cause (consistent-cut.ts), however busy the units are. A transfer or chain counts if the cut
- * has its decision. A unit that had not booked its side by then answers once it has, and one that
- * had booked an expiry which the far unit had not followed leaves it out (reads/unit-view.ts).
+ * Otherwise, and for transfers, whose units are unknown, the read takes a consistent cut of all
+ * units. Each unit sets a mark, from which it journals its crossings (reads/crossing-journal.ts),
+ * and reports the journal in a second round. However busy the units are, the reports contain a cut
+ * in which every effect has its cause (consistent-cut.ts). A transfer or chain is visible if the
+ * cut includes its decision. A unit that had not booked its side by then answers once it has. One
+ * that had booked an expiry which the other unit had not yet followed leaves it out
+ * (reads/unit-view.ts).
  *
- * Units that exchange no message have no order among them. So a cut may have a transfer that was
- * sent during the read, and lack an unrelated one that was acknowledged just before that.
+ * Units that exchange no messages are not ordered. So a cut may include a transfer that was sent
+ * during the read, and miss an unrelated one that was acknowledged just before that.
  *
- * The notes are in the leader's memory alone. If a unit has lost them, the read begins again.
+ * The journals exist only in the leaders' memory. If a unit has lost its journal, the read
+ * restarts.
  */
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { MARK_KEPT_MS } from '../limits.ts';
@@ -38,25 +41,41 @@ import { consistentCut } from './consistent-cut.ts';
 import type { ReadContext } from './context.ts';
 import { WaitingRead } from './waiting-read.ts';
 
-/** Starts a plain read in this context. It is started again for each attempt. */
+/**
+ * Starts the ordinary read that a consistent read wraps, through the given context. It is called
+ * again for each attempt.
+ */
 export type PlainRead = (context: ReadContext, done: GatewayDone) => RequestHandle;
 
-/** A unit's `read` step begins with this head and these runs. */
+/**
+ * The prefix of a request that makes a unit answer as of a snapshot: a header with the log
+ * position, and the packed runs of cross-unit transfers that count as decided.
+ */
 interface Place {
   readonly head: Uint32Array;
   readonly runs: Uint32Array;
 }
 
+/**
+ * Runs an ordinary read as a snapshot read across units. Fails with `unavailable` after
+ * READ_WAIT_MS_MAX.
+ */
 export class ConsistentRead implements RequestHandle {
   readonly #context: ReadContext;
   readonly #read: PlainRead;
   readonly #done: GatewayDone;
   readonly #waiting: WaitingRead;
-  /** The unit of each request of the last round that has not brought what the read needs. */
+  /**
+   * The units whose response the current round still awaits, once for each request. Named in the
+   * timeout error.
+   */
   #awaited: number[] = [];
   #keepMs = MARK_KEPT_MS;
 
-  /** `accountIds` names all accounts that are read; null: they are not known. */
+  /**
+   * Starts the read. `accountIds` lists all accounts that it reads (4 words each), or is null if
+   * they are unknown.
+   */
   constructor(
     context: ReadContext,
     accountIds: Uint32Array | null,
@@ -118,7 +137,10 @@ export class ConsistentRead implements RequestHandle {
     this.#askAll(units, () => mark, marked, again);
   }
 
-  /** The mark may have been kept for too short a time. Units limit how long they keep one. */
+  /**
+   * Restarts the read after a pause, and asks the units to keep their journals twice as long, in
+   * case one expired. Units cap that time.
+   */
   #beginAgain(): void {
     this.#keepMs = Math.min(2 * this.#keepMs, 0xffff_ffff);
     this.#waiting.afterPause(() => this.#takeCut());
@@ -142,7 +164,10 @@ export class ConsistentRead implements RequestHandle {
     });
   }
 
-  /** `then` gets the answers in the order of the units. */
+  /**
+   * Sends one request to each unit. `then` gets the responses in the order of `units`. `otherwise`
+   * is called instead if a unit demands a restart.
+   */
   #askAll(
     units: readonly number[],
     requestOf: (i: number) => Uint32Array,
@@ -162,7 +187,10 @@ export class ConsistentRead implements RequestHandle {
     });
   }
 
-  /** If the unit says `again`, all other requests are cancelled, and `otherwise` is called. */
+  /**
+   * Sends one request, and repeats it while the unit answers `notYet`. If the unit answers `again`,
+   * cancels all other requests and calls `otherwise`.
+   */
   #ask(
     unit: number,
     words: Uint32Array,
@@ -189,7 +217,7 @@ export class ConsistentRead implements RequestHandle {
   }
 }
 
-/** A spread account has a part in every unit. */
+/** Groups account ids by unit. A spread (sharded) account is listed for every unit. */
 function idsByUnit(context: ReadContext, ids: Uint32Array): Map<number, Uint32Array> {
   const all = context.units();
   const byUnit = new Map<number, Uint32Array[]>();

@@ -1,18 +1,20 @@
+/** One competitor in deficit round robin, such as a caller or a connection. */
 export interface RoundRobinFlow {
-  /** Counts its requests that wait. */
+  /** Number of the flow's requests that wait. */
   waiting: number;
-  /** Requests of this cost may begin before others have their turn. */
+  /** The deficit counter: the cost that the flow may still begin before the next flow is served. */
   credit: number;
-  isInLine: boolean;
+  /** Whether the flow is in the scheduler's rotation. */
+  isActive: boolean;
 }
 
 /**
- * Deficit round robin: each begins requests of the same cost in its turn. One with few requests
- * goes before those that always have more.
+ * Deficit round robin: each flow may begin requests of the same total cost per round. As in
+ * FQ-CoDel, newly active flows go before those that always have a backlog.
  */
 export class DeficitRoundRobin<T extends RoundRobinFlow> {
   readonly #quantum: number;
-  /** Those that have just come go before those that have had their turn. */
+  /** Newly active flows, which are served before those in `#served`. */
   readonly #fresh: T[] = [];
   readonly #served: T[] = [];
 
@@ -21,13 +23,16 @@ export class DeficitRoundRobin<T extends RoundRobinFlow> {
   }
 
   join(taker: T): void {
-    if (taker.isInLine) return;
-    taker.isInLine = true;
+    if (taker.isActive) return;
+    taker.isActive = true;
     taker.credit = this.#quantum;
     this.#fresh.push(taker);
   }
 
-  /** Tells whose turn it is. It ends when that one has no credit left, or nothing that waits. */
+  /**
+   * Returns the flow to serve now, or undefined if none waits. A flow stays current until it has no
+   * credit or no waiting request. The caller subtracts each request's cost from the credit.
+   */
   current(): T | undefined {
     for (;;) {
       const from = this.#fresh.length > 0 ? this.#fresh : this.#served;
@@ -35,9 +40,10 @@ export class DeficitRoundRobin<T extends RoundRobinFlow> {
       if (taker === undefined || (taker.waiting > 0 && taker.credit > 0)) return taker;
       from.shift();
       if (taker.waiting > 0) taker.credit += this.#quantum;
-      // One that has just come must wait for the others once, or it would always be first.
+      // A new flow stays for one more round even if it is empty, or it could rejoin as new and
+      // always be first.
       if (taker.waiting > 0 || from === this.#fresh) this.#served.push(taker);
-      else taker.isInLine = false;
+      else taker.isActive = false;
     }
   }
 }

@@ -173,10 +173,10 @@ describe('a request of transfers', () => {
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
   });
 
-  describe('whose parts are limited', () => {
+  describe('that is paced', () => {
     const limited = (transfers = five) => setUp(transfers, false, [1, 2, 3], 1);
 
-    it('goes unit by unit, and pauses as long as a part took, up to a limit', () => {
+    it('goes unit by unit, and pauses as long as a sub-batch took, up to a limit', () => {
       const { asked, clock, later, finished } = limited();
       for (const [i, tookMs, pauseMs] of [
         [0, 7, 7],
@@ -192,14 +192,14 @@ describe('a request of transfers', () => {
       expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
     });
 
-    it('goes on to the other units if one stands still', () => {
+    it('goes on to the other units if one is stalled', () => {
       const { asked, clock, runLater } = limited();
       expect([asked.length, clock.dueMs]).toEqual([1, ADMISSION_HELD_MS_MAX]);
       runLater();
       expect(asked).toHaveLength(3);
     });
 
-    it('begins no further part once it is cancelled', () => {
+    it('sends no further sub-batch once it is cancelled', () => {
       const { asked, handle, runLater } = limited();
       handle.cancel();
       runLater();
@@ -212,7 +212,7 @@ describe('a request of transfers', () => {
     });
   });
 
-  it('asks again, once all units have answered, only for what met an open crossing of its id', () => {
+  it('retries, once all units have answered, only what met an open crossing with its id', () => {
     const { asked, finished } = setUp(five.slice(0, 3));
     asked[0]!.done(ReplyOutcome.done, results([InternalStatus.in_flight, 13]));
     expect([finished.length, asked.length]).toEqual([0, 2]);
@@ -226,7 +226,7 @@ describe('a request of transfers', () => {
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13]]);
   });
 
-  it('asks again soon at first, and ever less often where a unit is away for long', () => {
+  it('retries soon at first, and backs off while a unit is away for long', () => {
     const { asked, clock, runLater } = setUp(five.slice(0, 1));
     const pausesMs: number[] = [];
     while (clock.nowMs < 60_000) {
@@ -296,7 +296,7 @@ const { linked, pending, postPendingTransfer: post, voidPendingTransfer, importe
 const { balancingDebit, balancingCredit, closingDebit } = TransferFlag;
 const flagsOf = ({ words }: Asked) => words[SubBatchWord.kindAndFlags]! >>> 16;
 
-describe('a request of more than plain transfers', () => {
+describe('a request with chains, posts, balancing transfers or imports', () => {
   it('goes to the unit of the debit account, but to that of the credit account if that side is balanced', () => {
     const { asked } = setUp([
       { id: 1, debit: 201, credit: 302, flags: pending },
@@ -348,7 +348,7 @@ describe('a request of more than plain transfers', () => {
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15]]);
   });
 
-  it('asks again for a chain over units that has given way to another transfer of an id', () => {
+  it('retries a cross-unit chain that has yielded to another transfer with one of its ids', () => {
     const { asked, runLater } = setUp([
       { id: 1, debit: 201, credit: 102, flags: linked },
       { id: 2, debit: 101, credit: 102 },
@@ -361,7 +361,7 @@ describe('a request of more than plain transfers', () => {
     ]);
   });
 
-  it('names the accounts of what a chain ends before it asks the first unit, but not where there is one only', () => {
+  it("fills in the accounts of a chain's posts and voids before it asks the first unit, unless there is only one unit", () => {
     const chain = [
       { id: 1, debit: 0, credit: 0, flags: linked | post, of: 7 },
       { id: 2, debit: 301, credit: 302, flags: linked | pending },
@@ -424,7 +424,7 @@ describe('a request of more than plain transfers', () => {
     second.done(ReplyOutcome.done, new Uint32Array(0));
   }
 
-  it('takes a chain for one of a single unit if what it ends turns out to be there: then it may balance too', () => {
+  it('treats a chain as local if its pending transfers turn out to be in its unit, so it may balance too', () => {
     const { asked } = setUp(
       [
         { id: 1, debit: 0, credit: 0, flags: linked | post, of: 7 },
@@ -441,7 +441,7 @@ describe('a request of more than plain transfers', () => {
     ]);
   });
 
-  it('waits with a chain while what it ends is on its way, for that may still become a transfer', () => {
+  it('holds a chain back while its pending transfer is in progress, because that may still be booked', () => {
     const { asked, runLater } = setUp(
       [
         { id: 1, debit: 0, credit: 0, flags: linked | post, of: 7 },
@@ -476,7 +476,7 @@ describe('a request of more than plain transfers', () => {
       new Set([RequestKind.locateTransfers]),
     );
     // Unit 2 knows the pending transfer of the first event, whose home is unit 3. The id of the
-    // third event is burnt in unit 2.
+    // third event is a failed id in unit 2.
     const answers = [
       [0, 0, 0],
       [0, 0, 0],
@@ -502,7 +502,7 @@ describe('a request of more than plain transfers', () => {
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14]]);
   });
 
-  it('looks for the unit again if what it found was on its way', () => {
+  it('looks for the unit again if the transfer that it found was in progress', () => {
     const { asked, runLater } = setUp([{ id: 1, debit: 0, credit: 0, flags: post }], false, [1, 2]);
     for (const { done } of asked.slice()) done(ReplyOutcome.done, Uint32Array.of(2));
     asked[4]!.done(ReplyOutcome.done, results([InternalStatus.in_flight]));
@@ -522,7 +522,7 @@ describe('a request of more than plain transfers', () => {
     expect(errors).toEqual([]);
   });
 
-  it('asks again for whole chains only, with all else of their unit in the order of the request', () => {
+  it('retries only whole chains, with the other events of their unit in request order', () => {
     const { asked, runLater, finished } = setUp([
       { id: 1, debit: 101, credit: 102 },
       { id: 2, debit: 101, credit: 102, flags: linked },
@@ -544,7 +544,7 @@ describe('a request of more than plain transfers', () => {
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, 12, 13, 14, 15, 16]]);
   });
 
-  it('sends a chain over units once its unit has told that it ends a pending transfer that crossed', () => {
+  it('sends a chain as cross-unit once its unit reports that it resolves a cross-unit pending transfer', () => {
     const { asked, finished } = setUp([
       { id: 1, debit: 101, credit: 102 },
       { id: 2, debit: 201, credit: 202, flags: linked | post },
@@ -560,7 +560,7 @@ describe('a request of more than plain transfers', () => {
     expect(finished.map((words) => statusesOf(words))).toEqual([[11, created, created]]);
   });
 
-  it('says at once that a unit still goes by rules by which a transfer can’t cross', () => {
+  it("reports at once that a unit's rules are too old for a cross-unit transfer", () => {
     const { asked, finished } = setUp([{ id: 1, debit: 101, credit: 201, flags: imported }]);
     asked[0]!.done(ReplyOutcome.done, results([InternalStatus.not_across_units]));
     const { crossing_chain_unsupported: unsupported } = TransferStatus;
@@ -626,7 +626,7 @@ describe('a request of accounts', () => {
     ]);
   });
 
-  it('tells when each unit has created its accounts of a chain over units', () => {
+  it('reports when each unit created its accounts of a cross-unit chain', () => {
     const { asked, finished } = accounts({ id: 201, flags: AccountFlag.linked }, { id: 101 });
     const { created } = AccountStatus;
     asked[0]!.done(ReplyOutcome.done, results([created, created]));
@@ -646,7 +646,7 @@ describe('a request of accounts', () => {
     expect(timestamps).toEqual([2_000, 1_000]);
   });
 
-  it('takes no time of another account where a chain names one twice, and so has created none', () => {
+  it("does not report another account's timestamp if a chain names one id twice, and so has created none", () => {
     const { linked } = AccountFlag;
     const twice = [{ id: 201, flags: linked }, { id: 201, flags: linked }, { id: 101 }];
     const { asked, finished } = accounts(...twice, { id: 202, flags: linked }, { id: 102 });
@@ -662,7 +662,7 @@ describe('a request of accounts', () => {
     expect(timestamps).toEqual([0, 2_000]);
   });
 
-  it('gives the other units their parts of spread accounts once these are there, and ends after that', () => {
+  it('creates the parts of spread accounts in the other units once the accounts exist, and ends after that', () => {
     const records = new Uint32Array(3 * RECORD_WORDS);
     for (const i of [0, 1, 2]) {
       const at = i * RECORD_WORDS + AccountWord.id;

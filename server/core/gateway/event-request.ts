@@ -155,7 +155,7 @@ export class EventRequest implements RequestHandle {
       const unit = this.#routing.unitOf(first, end, findings);
       const { isOverUnits } = this.#routing;
       // A confirming attempt travels in a separate sub-batch, so no unit keeps it in request order.
-      const orderedBy = (findings?.doubt ?? 0) === 0 ? unit : NO_UNIT;
+      const orderedBy = (findings?.provisional ?? 0) === 0 ? unit : NO_UNIT;
       if (order?.add(first, end, orderedBy, isOverUnits) === false) continue;
       if (unit === NO_UNIT) unrouted.push(first);
       else this.#addToGroup(groups, first, unit, isOverUnits);
@@ -182,7 +182,7 @@ export class EventRequest implements RequestHandle {
   }
 
   #addToGroup(groups: Map<number, Group>, first: number, unit: number, isOverUnits: boolean): void {
-    const provisional = this.#retries.of(first)?.doubt ?? 0;
+    const provisional = this.#retries.of(first)?.provisional ?? 0;
     const key = provisional * 2 ** 17 + unit * 2 + Number(isOverUnits);
     let group = groups.get(key);
     if (group === undefined) {

@@ -9,20 +9,24 @@ import { findSides, homesOf, type Side } from './lookups.ts';
 
 const UNIT = 0xffff;
 
-/** What the units know about one post or void. */
+/** Where to send a post or void that omits its accounts, and what the units know of its ids. */
 export interface Home {
   readonly unit: number;
-  /** The event's own id is burnt in these units. */
+  /** The units that have the event's own id as a failed id (a tombstone). */
   readonly failedIdsIn: readonly number[];
+  /** Whether the event's pending transfer exists or is in progress. */
   readonly isPendingKnown: boolean;
-  /** If different transfers have the pending id, these are the holds among them that the event may mean. */
+  /**
+   * The pending transfers that the event may refer to, if different transfers share its pending id.
+   * Otherwise empty.
+   */
   readonly holds: readonly Side[];
 }
 
 /**
- * Finds the home units of posts and voids that don't name their debit account. The home is the unit
- * that knows the event's own id, or else the one that knows its pending transfer. All units must
- * answer, because any of them may be the one that knows.
+ * Finds the unit to which each post or void without a debit account must go: the unit that knows
+ * the event's own id, or else the one that has its pending transfer. All units must answer, because
+ * any of them may be that unit.
  */
 export function findHomes(
   context: GatewayContext,
@@ -39,8 +43,8 @@ export function findHomes(
     concat(events.map((event) => records.subarray(event * RECORD_WORDS + word).subarray(0, 4)));
   const homeOf = (i: number, sides: readonly Side[] = []): Home => {
     const holds = holdsAmong(homesOf(sides), records, events[i]! * RECORD_WORDS, own.unitOf(i));
-    // If no unit knows either id, every unit gives the same answer. Older rules burn the event's id
-    // only in the unit that is asked, so it must always be the same.
+    // If no unit knows either id, any unit gives the same result. But older rules record the failed
+    // id only in the unit that is asked, so it must always be the same unit.
     const unit = own.unitOf(i) || holds[0]?.unit || pending.unitOf(i) || units[0]!;
     return { unit, failedIdsIn: own.failedIdsIn(i), isPendingKnown: pending.isKnown(i), holds };
   };
@@ -62,8 +66,10 @@ export function findHomes(
 }
 
 /**
- * A hold that has ended counts too, or a second post of it would charge the other one's payer. An
- * event that `ownUnit` knows already is a repeat, and means the hold there.
+ * Returns the pending transfers, among transfers with the same id, that match the accounts given by
+ * the post or void at `at`. Resolved ones count too, or a second post would charge another
+ * transfer's payer. If `ownUnit` already knows the event, it is a retry, and refers to the pending
+ * transfer there.
  */
 function holdsAmong(
   homes: readonly Side[],
@@ -83,18 +89,24 @@ function holdsAmong(
   return repeated.length > 0 ? repeated : holds;
 }
 
-/** Collects what the units have said about some ids. */
+/** Merges the units' responses about where some transfer ids are stored. */
 class Located {
   readonly #words: Uint32Array;
   readonly #burntIn = new Map<number, number[]>();
-  /** Units have named different homes for some id: it is reused, or its transfer is under way. */
+  /**
+   * Whether units have reported different originating units for an id: the id is reused, or its
+   * transfer is in progress.
+   */
   isDisputed = false;
 
   constructor(count: number) {
     this.#words = new Uint32Array(count);
   }
 
-  /** An existing transfer counts more than an archived one, and that more than a burnt id. */
+  /**
+   * Merges one unit's response. An existing transfer takes precedence over an archived one, and an
+   * archived one over a failed id.
+   */
   add(answer: Uint32Array): void {
     for (const [i, word] of answer.entries()) {
       const known = this.#words[i]!;
@@ -110,7 +122,7 @@ class Located {
     return this.#words[i]! & UNIT;
   }
 
-  /** True if there is such a transfer, or one is on its way. */
+  /** Whether a transfer with the id at index `i` exists or is in progress. */
   isKnown(i: number): boolean {
     const word = this.#words[i]!;
     return word !== 0 && word < LOCATED_FAILED;

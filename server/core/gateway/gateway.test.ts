@@ -146,7 +146,7 @@ describe('UnitGateway', () => {
     expect([errors, asked.length]).toEqual([['unknown_ledger'], 1]);
   });
 
-  it('refuses a query of a ledger that there is not, which would answer as an empty one does', () => {
+  it('refuses a query of an unknown ledger, which would otherwise look like an empty one', () => {
     const { registry, gateway, asked } = setUp();
     registry.topology = TOPOLOGY;
     const errors: (string | undefined)[] = [];
@@ -217,7 +217,7 @@ describe('what a gateway counts', () => {
 });
 
 describe('a gateway that is cut off', () => {
-  it('tells all that wait, once, that the outcome is unknown', () => {
+  it('fails each waiting request once, with an unknown outcome', () => {
     const { registry, gateway, open, asked } = setUp();
     const errors: (string | undefined)[] = [];
     const ask = () =>

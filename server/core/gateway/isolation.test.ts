@@ -70,7 +70,7 @@ function setUp(seed = 1) {
   return { cluster, book, balance, stall };
 }
 
-describe('no result rests on undecided money', () => {
+describe('no result depends on undecided money', () => {
   it('a transfer that fails takes nothing from the next one', () => {
     const { book } = setUp();
     expect(book(pay(a, nobody, 100n), pay(a, c, 100n))).toEqual([
@@ -139,14 +139,14 @@ describe('no result rests on undecided money', () => {
     expect(book(waiting)).toEqual(['created']);
   });
 
-  it('a transfer that waits holds up no other of its bundle', () => {
+  it('a transfer that waits holds up no other of its coalesced request', () => {
     const { cluster, stall } = setUp();
     stall(pay(a, nobody, 100n));
     const bundle = cluster.send([pay(a, bank, 100n), pay(c, bank, 1n)], false, true);
     expect(cluster.finish(bundle).map(({ status }) => status)).toEqual([0, TransferStatus.created]);
   });
 
-  it('a bundle ends without results if all its transfers wait, so that each can be sent alone', () => {
+  it('a coalesced request ends without results if all its transfers wait, so that each can be sent alone', () => {
     const { cluster, stall } = setUp();
     stall(pay(a, nobody, 100n));
     const [first, second] = [pay(a, c, 100n), pay(c, bank, 150n)];
@@ -214,7 +214,7 @@ describe('a post without accounts', () => {
   const post = ({ id }: TransferFields) =>
     end(transferOf({ id, debit: 0n, credit: 0n }), Flag.post);
 
-  it('burns its id in all units if there is no such hold', () => {
+  it('records its id as failed in all units if there is no such hold', () => {
     const { book } = setUp();
     const lost = post(pay(a, b, 1n));
     expect(book(lost)).toEqual(['pending_transfer_not_found']);
@@ -311,7 +311,7 @@ describe('a refusal has the status that one ledger gives', () => {
     expect(setUp().book(...events())).toEqual(expected);
   });
 
-  it('burns the id where the transfer is sent again', () => {
+  it('records the failed id in the unit to which a retry goes', () => {
     const { book } = setUp();
     const transfer = pay(a, b, 101n);
     expect([book(transfer), book({ ...transfer, amount: 1n })]).toEqual([
@@ -320,7 +320,7 @@ describe('a refusal has the status that one ledger gives', () => {
     ]);
   });
 
-  it('tells when a later member was booked before', () => {
+  it('reports the timestamp at which a later chain member was booked before', () => {
     const { cluster } = setUp();
     const known = pay(a, c, 1n);
     const [first] = cluster.createTransfers([known]);
@@ -405,7 +405,7 @@ describe('a block', () => {
     }
   });
 
-  it('keeps its place among the events of a request', () => {
+  it('keeps its position among the events of a request', () => {
     const { book } = setUp();
     const order = block(a, Flag.blockingCredit);
     const salary = () => pay(b, a, 1n);
@@ -547,7 +547,7 @@ describe('a chain over units', () => {
     expect([a, d, e, b].map(balance)).toEqual([0n, 60n, 40n, 100n]);
   });
 
-  /** Opens so many accounts with 1 each, in the three units by turns. */
+  /** Opens `length` accounts with a balance of 1 each, in the three units in rotation. */
   const openMany = (cluster: BareCluster, length: number) => {
     const ids = Array.from({ length }, (_, i) => accountIn(1 + (i % 3), 3 + Math.floor(i / 3)));
     cluster.createAccounts(ids.map((id) => accountOf({ id })));
@@ -589,7 +589,7 @@ describe('a chain over units', () => {
     ['the registry', 0, 0, TransferStatus.exceeds_credits],
     ['a unit that does not exist', 0, 9, TransferStatus.exceeds_credits],
     ['no refusal', 0, 1, 0],
-  ])("gives way if a broken peer's doubt names %s", (_, member, unit, status) => {
+  ])("yields if a broken peer's provisional refusal names %s", (_, member, unit, status) => {
     const { cluster } = setUp();
     const records = packTransfers([pay(a, c, 1n)]);
     const packer = new SubBatchPacker(cluster.context.slab, 'transfers', records, 1);
@@ -601,7 +601,7 @@ describe('a chain over units', () => {
     ]);
   });
 
-  it('is sent again if its unit has lost its hints in a restart', () => {
+  it('is sent again if its unit has lost its ordering hints in a restart', () => {
     const { cluster, book, stall } = setUp();
     cluster.down.add(1);
     const doomed = cluster.send([pay(b, a, 101n)]);

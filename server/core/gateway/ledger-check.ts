@@ -8,35 +8,41 @@ import type { EventKind } from './routing.ts';
 export type KnowsLedger = (ledger: number) => boolean;
 
 export interface NamedLedger {
-  /** The request names the ledger in this field. */
+  /** The path of the request field that names the ledger, for the error message. */
   readonly field: string;
   readonly ledger: number;
 }
 
 const LEDGER = { accounts: AccountWord.ledger, transfers: TransferWord.ledger } as const;
-/** The text of an error lists at most this many ledgers. */
+/** Maximum number of known ledgers that an `unknown_ledger` error lists. */
 const LEDGERS_NAMED_MAX = 20;
 
-/** Begins requests only if all ledgers that they name exist. */
+/** Lets a request begin only if all ledgers that it names exist. */
 export class LedgerCheck {
   readonly #knows: KnowsLedger;
   readonly #ledgers: Ledgers;
 
-  /** `knows` says what this server's own replica of the registry knows. */
+  /**
+   * `knows` consults this server's replica of the cluster registry, which may lag. `ledgers` asks
+   * the registry's leader.
+   */
   constructor(knows: KnowsLedger, ledgers: Ledgers) {
     this.#knows = knows;
     this.#ledgers = ledgers;
   }
 
-  /** Calls `begin` or `refuse`; `unknown` finds a ledger of the request that is not known. */
+  /**
+   * Calls `begin` if all of the request's ledgers exist, and `refuse` otherwise. `unknown` returns
+   * a ledger of the request that `knows` rejects, or null.
+   */
   beginIfKnown(
     unknown: (knows: KnowsLedger) => NamedLedger | null,
     begin: () => RequestHandle,
     refuse: (error: EvenkeelError) => void,
   ): RequestHandle {
     if (unknown(this.#knows) === null) return begin();
-    // Another server may have acknowledged the ledger already, and only the registry's leader can
-    // tell.
+    // Another server may already have acknowledged the ledger, and only the registry's leader knows
+    // for sure.
     let cancelled = false;
     let pending: RequestHandle = this.#ledgers.list((error, ledgers) => {
       if (cancelled) return;
@@ -67,8 +73,8 @@ export class LedgerCheck {
 }
 
 /**
- * Finds the first event that names an unknown ledger, or null. Ledger 0 is left to the machine,
- * which has statuses for it.
+ * Returns the field and number of the first unknown ledger that an event names, or null. Ledger 0
+ * is left to the state machine, which has statuses for it.
  */
 export function unknownLedger(
   kind: EventKind,
@@ -76,10 +82,10 @@ export function unknownLedger(
   count: number,
   knows: KnowsLedger,
 ): NamedLedger | null {
+  // The last ledger that was found. Most requests name only one.
   let known = 0;
   for (let event = 0; event < count; event += 1) {
     const ledger = records[event * RECORD_WORDS + LEDGER[kind]]!;
-    // Most requests name a single ledger.
     if (ledger === known || ledger === 0) continue;
     if (!knows(ledger)) return { field: `${kind}[${event}].ledger`, ledger };
     known = ledger;

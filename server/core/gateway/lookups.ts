@@ -21,10 +21,15 @@ import type { ReadContext } from './context.ts';
 import { addBalances, unitsOfParts } from './spread-parts.ts';
 import { WaitingRead } from './waiting-read.ts';
 
-/** Rows have the place of their id in the request; a row that was not found is undefined. */
+/**
+ * The row for each id of a lookup, by the id's index in the request. Undefined if it was not found.
+ */
 type Found = (Uint32Array | undefined)[];
 
-/** A unit has given this row for a transfer's id. */
+/**
+ * The row that one unit stores for a transfer id. A cross-unit transfer has a row in each of its
+ * two units.
+ */
 export interface Side {
   readonly unit: number;
   readonly row: Uint32Array;
@@ -35,8 +40,8 @@ type SidesById = readonly (readonly Side[])[];
 const PENDING_ID = TransferWord.pendingId;
 
 /**
- * Finds accounts by id in the units that own them. The parts of all other units are added to spread
- * accounts.
+ * Looks up accounts by id in the units that own them. For a spread (sharded) account, it adds the
+ * balances of the parts in all other units.
  */
 export class AccountLookup implements RequestHandle {
   readonly #sent: RequestHandle[] = [];
@@ -76,9 +81,9 @@ export class AccountLookup implements RequestHandle {
 }
 
 /**
- * Finds transfers by id in one round, as the units of their debit accounts have booked them. An id
- * doesn't say in which unit the transfer is, so all units must answer. If some ids are archived,
- * `done` gets the rows of the others together with the error.
+ * Looks up transfers by id in one round, and returns the rows of their debit accounts' units. An id
+ * does not identify a unit, so all units must answer. If some ids are archived, `done` gets an
+ * ArchivedError together with the other rows.
  */
 export class TransferLookup implements RequestHandle {
   readonly #sent: RequestHandle;
@@ -96,11 +101,13 @@ export class TransferLookup implements RequestHandle {
 }
 
 /**
- * Finds transfers by id as soon as either side shows them, so that the answer is never behind either
- * account's statement. Where only the credit side has booked a transfer, its home unit is about to.
- * Such ids are looked up again, because the home rows decide between transfers that share an id. At
- * the time limit the credit side's row is given. That of a post or void can't be found by its id, so
- * then the call fails.
+ * Looks up transfers by id, and finds a cross-unit transfer as soon as either unit has booked it,
+ * so the result is never behind either account's statement.
+ *
+ * If only the credit unit has a transfer, the debit unit is about to book it. Such ids are looked
+ * up again, because the debit rows decide between transfers that share an id. At the time limit the
+ * credit row is returned. For a post or void that row is not available by its id, so the lookup
+ * then fails.
  */
 export class AgreedTransferLookup implements RequestHandle {
   readonly #context: ReadContext;
@@ -109,9 +116,9 @@ export class AgreedTransferLookup implements RequestHandle {
   readonly #archived: (readonly Side[])[] = [];
   readonly #done: GatewayDone;
   #sent: RequestHandle;
-  /** The ids at these positions have yet to be found in their home units. */
+  /** Indexes of the ids that the credit unit has booked and the debit unit has not. */
   #unsettled: readonly number[] = [];
-  /** This is null until a round leaves an id unsettled. */
+  /** The retry timer and time limit. Null until a round needs a retry. */
   #waiting: WaitingRead | null = null;
 
   constructor(
@@ -161,7 +168,8 @@ export class AgreedTransferLookup implements RequestHandle {
         this.#settle(unsettled);
         return;
       }
-      // The far unit has booked an open post or void only if it has resolved its pending transfer.
+      // The credit unit has booked an unfinished post or void only if it shows the pending transfer
+      // as resolved.
       const pendingIds = concat(open.map(({ pendingId }) => pendingId));
       this.#sent = findSides(this.#context, pendingIds, open.length, (pendings) => {
         const shown = open.filter((_, i) => pendings[i]!.some(({ row }) => isPostedOrVoided(row)));
@@ -196,7 +204,10 @@ export class AgreedTransferLookup implements RequestHandle {
   }
 }
 
-/** Gives the units that book these records. A post or void without its accounts may be in any. */
+/**
+ * Returns the units that could have booked these transfer records: all units, if one is a post or
+ * void that omits an account.
+ */
 function unitsOfTransfers(context: ReadContext, records: Uint32Array): readonly number[] {
   const units = new Set<number>();
   for (let at = 0; at < records.length; at += RECORD_WORDS) {
@@ -207,7 +218,10 @@ function unitsOfTransfers(context: ReadContext, records: Uint32Array): readonly 
   return context.units().filter((unit) => units.has(unit));
 }
 
-/** `done` gets for each id the rows that units have given, ascending by unit, and those with ARCHIVED_KIND. */
+/**
+ * Asks all units for the rows of these transfer ids. For each id, `done` gets the stored rows in
+ * order of unit, and separately the placeholders (ARCHIVED_KIND) of archived rows.
+ */
 export function findSides(
   context: ReadContext,
   ids: Uint32Array,
@@ -255,14 +269,17 @@ function sidesIn(
   return sides;
 }
 
-/** Gives one side for each transfer with the id. */
+/**
+ * Returns the rows that contain a debit side, which is one for each distinct transfer with the id.
+ */
 export function homesOf(sides: readonly Side[]): Side[] {
   return sides.filter(({ row }) => rowKindOf(row) <= RowKind.debitSide);
 }
 
 /**
- * Units that share no account can each book a transfer under the same id. The one that was booked
- * first is shown, whichever unit answers first.
+ * Returns the oldest row that is not just a credit side, or undefined. Units that share no account
+ * can each book a transfer with the same id, and the choice must not depend on which unit answers
+ * first.
  */
 function homeOf(sides: readonly Side[]): Uint32Array | undefined {
   let first: Uint32Array | undefined;
@@ -273,7 +290,10 @@ function homeOf(sides: readonly Side[]): Uint32Array | undefined {
   return first;
 }
 
-/** The horizon may lie between the two rows of a transfer. This gives the far one if only it is left. */
+/**
+ * Returns the credit row of a cross-unit transfer whose debit row is archived, or undefined. The
+ * archive horizon can fall between the two rows.
+ */
 function outlivingOf(sides: readonly Side[], archived: readonly Side[]): Uint32Array | undefined {
   return sides.find(({ row }) => isFar(row) && !resolves(row) && otherSideOf(row, archived))?.row;
 }
@@ -284,12 +304,18 @@ function errorOf(found: Readonly<Found>, archived: SidesById): ArchivedError | n
   return new ArchivedError(rowTimestampOf(archived[positions[0]!]![0]!.row), positions);
 }
 
-/** The side is a far one whose home unit has not booked it. */
+/**
+ * Whether this is the credit row of a cross-unit transfer, other than a post or void, whose debit
+ * unit has not booked it yet.
+ */
 function isAheadOfHome({ row }: Side, sides: readonly Side[]): boolean {
   return isFar(row) && !resolves(row) && otherSideOf(row, sides) === undefined;
 }
 
-/** The far unit may have booked the post or void of a pending transfer before its home unit. */
+/**
+ * Returns a pending transfer's debit row with the credit unit's state, if that unit has already
+ * booked the post or void.
+ */
 function withFarState(home: Uint32Array, sides: readonly Side[]): Uint32Array {
   const { pendingState } = TransferRowWord;
   if (home[pendingState] !== PendingState.pending) return home;
@@ -313,8 +339,8 @@ function isPostedOrVoided(row: Uint32Array): boolean {
 }
 
 /**
- * Adds the balances of all parts to spread accounts that their own units have listed. The result
- * holds the requests that this needs, if any.
+ * Replaces each spread (sharded) account among `records` by its sum over all units. Returns the
+ * lookups that this needs. If it needs none, `done` is called at once.
  */
 export function addSpreadParts(
   context: ReadContext,
@@ -336,7 +362,10 @@ export function addSpreadParts(
   return [lookup];
 }
 
-/** A spread account exists only if its own unit has a part. */
+/**
+ * Adds one unit's parts of spread (sharded) accounts to the sums in `found`. An account that its
+ * owning unit does not have stays not found.
+ */
 function addParts(found: Found, parts: Found): void {
   const { debitsPending } = AccountWord;
   parts.forEach((part, position) => {
@@ -355,7 +384,10 @@ function pickIds(ids: Uint32Array, positions: readonly number[]): Uint32Array {
   return picked;
 }
 
-/** `rows` begin with their ids, and belong to some of the positions, in the same order. */
+/**
+ * Stores a unit's rows in `found`, at the indexes of their ids. Each row begins with its id, and
+ * the rows are in the order of `positions`, without the ids that were not found.
+ */
 function place(
   found: Found,
   positions: readonly number[],

@@ -12,19 +12,21 @@ import { TransferLookup } from './lookups.ts';
 const { debitAccountId, creditAccountId, id, pendingId } = TransferWord;
 
 /**
- * Writes both accounts into the posts and voids of chains, because they tell which units take part.
- * They are those of the pending transfer, which either the chain itself makes or a unit knows.
+ * Fills in the accounts that posts and voids in chains omit, in place, because the accounts
+ * determine which units take part. They come from the pending transfer, which an earlier event
+ * creates or a unit has.
  *
- * An event whose pending transfer nobody knows stays unnamed. The units then search for it together
- * (ledger/doubt.ts). Older rules burnt its id in the chain's first unit alone. So the event also stays
- * unnamed if its id is burnt only where it would not go once named, unless it is in `searched`.
+ * - If no unit has the pending transfer, the event stays as it is, and the units then search for it
+ *   together (ledger/doubt.ts).
+ * - Older rules recorded a failed id only in the chain's first unit. So an event also stays as it
+ *   is if its id has failed only in units that it would no longer reach, unless it is in
+ *   `searched`.
+ * - If the pending transfer is archived, the event may be a retry, and gets the accounts of its own
+ *   stored row.
  *
- * An event whose pending transfer is archived may be a repeat, and gets the accounts of its own row.
- *
- * `events` holds whole chains in ascending order. `keep` gets each request that is sent. `done` may
- * be called at once. It gets the events whose pending transfers are still on their way, which must
- * be tried again, since nobody knows yet what becomes of those. It also gets those that could mean
- * several holds.
+ * `events` has whole chains, ascending. `keep` gets each request that is sent. `done`, which may be
+ * called at once, gets the `early` events, whose pending transfer is still in progress so that they
+ * must be retried, and the `ambiguous` ones, which match several pending transfers.
  */
 export function nameAccounts(
   context: GatewayContext,
@@ -63,7 +65,7 @@ export function nameAccounts(
         if (isKnown && holds.length < 2) name(records, event, hold, 0);
         from += TRANSFER_ROW_WORDS;
       }
-      // A member may name one as its pending transfer that has got its accounts only now.
+      // A later event's pending transfer may be an event that has only now got its accounts.
       nameByChains(records, events);
       done(
         early,
@@ -82,8 +84,8 @@ export function nameAccounts(
 }
 
 /**
- * Names accounts from pending transfers that earlier events make. The map avoids a search for each
- * event, since a request holds thousands.
+ * Fills in the accounts of posts and voids whose pending transfer is an earlier one of `events`. A
+ * map avoids a quadratic search, since a request can have thousands of events.
  */
 function nameByChains(records: Uint32Array, events: readonly number[]): void {
   const idAt = (at: number) => records.subarray(at, at + 4).join();

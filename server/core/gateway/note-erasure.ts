@@ -28,30 +28,35 @@ import { findSides } from './lookups.ts';
 import { findNotes, findOldNotes, type StoredNote } from './note-lookup.ts';
 import { WaitingRead } from './waiting-read.ts';
 
+/**
+ * The erasure item for a unit that stores none of the notes. It only makes the unit purge its log.
+ */
 const ELSEWHERE = new Uint32Array(ERASURE_WORDS).with(ERASURE_REASON_WORD, ErasureReason.elsewhere);
 
-/** A note with the ledger of its transfer. */
+/** A stored transfer note that is to be erased, with its transfer's ledger. */
 interface Target extends StoredNote {
   readonly ledger: number;
 }
 
-/** What the units have of one id. */
+/** What the units store for one transfer id of an erasure request. */
 interface Subject {
   readonly id: Uint32Array;
-  /** Only rows of the caller's ledgers count. */
+  /** The rows with this id, limited to the ledgers that the caller may erase in. */
   readonly rows: readonly Uint32Array[];
-  /** This is the time of the horizon if a unit calls the id archived, and else 0. */
+  /** Timestamp of the archive horizon if a unit reports the id as archived, and otherwise 0. */
   readonly horizon: bigint;
   notes: readonly Target[];
 }
 
 /**
- * Asks all units for the transfers, finds their notes, and has the units that store these erase them.
- * Reads don't show the note of an archived transfer, but a unit may still store it, so it is searched.
+ * Erases transfer notes: looks the transfers up in all units, finds their notes, and proposes the
+ * erasure to the units that store them. A unit may still store the note of an archived transfer,
+ * although reads don't show it, so those are searched for too.
  *
- * A note that is erased or archived already is erased again: a retry of its transfer may have put the
- * text into the log since, and each erasure makes the replicas clean their logs. All other units do so
- * too, since an earlier attempt at a transfer may have gone to any of them.
+ * A note that is already erased or archived is erased again, because a retry of its transfer may
+ * have put the text into the log since, and each erasure makes the replicas purge their logs. All
+ * other units purge theirs too, because an earlier attempt at the transfer may have reached any of
+ * them.
  */
 export class NoteErasure implements RequestHandle {
   readonly #context: GatewayContext;
@@ -149,7 +154,8 @@ export class NoteErasure implements RequestHandle {
     const units = this.#context.units();
     let unanswered = units.length;
     for (const unit of units) {
-      // Both sides of a transfer lead to the same note, and an id may be given twice.
+      // Deduplicate: both rows of a cross-unit transfer lead to the same note, and an id may be
+      // given twice.
       const items = new Map<string, Uint32Array>();
       for (const { note, ledger } of byUnit.get(unit) ?? []) {
         const item = new Uint32Array(ERASURE_WORDS);

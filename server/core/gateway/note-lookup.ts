@@ -1,8 +1,8 @@
 /**
- * Finds the notes of transfers. A note lies in the unit in which its transfer began, which the
- * transfer's accounts tell unless it was a member of a chain. So that unit is asked first, and all
- * others for what it lacks. A note is never left out: the read fails if its unit does not answer,
- * and one that is archived says so.
+ * Reads the notes (remittance data) of transfers. A note is stored in the unit where its transfer
+ * began, which follows from the accounts unless the transfer was part of a chain. So that unit is
+ * asked first, and all other units for what it does not have. A note is never silently omitted: the
+ * read fails if its unit does not answer, and an archived note is marked as such.
  */
 import { RowKind, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { isErased, isNoted, NOTE_HEAD_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
@@ -25,20 +25,23 @@ import { WaitingRead } from './waiting-read.ts';
 
 export interface StoredNote {
   readonly unit: number;
-  /** The packed note, of which only the head is left if it is erased. */
+  /** The packed transfer note. Of an erased note only the header remains. */
   readonly note: Uint32Array;
 }
 
 type Found = (error: EvenkeelError | null, notes: readonly StoredNote[]) => void;
 
-/** False if the transfer has no note, and no pending transfer that could have one. */
+/**
+ * Whether a transfer row can have a note to show: its own or, for a post or void, that of its
+ * pending transfer.
+ */
 export function mayShowNote(row: Uint32Array): boolean {
   return isNoted(row, 0) || resolves(row);
 }
 
 /**
- * `records` are one or more transfers with the flag `noted` and their timestamps. `done` gets a note
- * for each, later.
+ * Finds the stored note of each transfer in `records`. There must be at least one, each with the
+ * flag `noted` and its timestamp. `done` is never called synchronously.
  */
 export function findNotes(
   context: ReadContext,
@@ -50,7 +53,10 @@ export function findNotes(
   return waiting;
 }
 
-/** Gives for each row its own note, or else that of the pending transfer that it resolves. */
+/**
+ * Reads the note of each transfer row. A post or void without a note gets the note of its pending
+ * transfer.
+ */
 export function readNotes(
   context: ReadContext,
   rows: readonly Uint32Array[],
@@ -77,8 +83,8 @@ export function readNotes(
 }
 
 /**
- * Gives the heads of the notes that units still store of these archived transfers, none of which is
- * later than `through`. The time limit is that of each page.
+ * Finds the headers of the notes that units still store for these archived transfer ids, up to the
+ * timestamp `through`. Each unit is read page by page, and the time limit applies to each page.
  */
 export function findOldNotes(
   context: ReadContext,
@@ -121,7 +127,10 @@ function waitForNotes(context: ReadContext, done: (error: EvenkeelError, none: [
   return new WaitingRead(context, what, (error) => done(error, []));
 }
 
-/** Replaces posts and voids without a note by their pending transfers, which the row's unit has too. */
+/**
+ * Calls `done` with the rows, in which each post or void without a note is replaced by its pending
+ * transfer. That is read from the unit that stores the row.
+ */
 function withHolds(
   context: ReadContext,
   waiting: WaitingRead,
@@ -167,7 +176,8 @@ function search(
     const isAtCredit = startsAtCredit(record) && !resolves(record);
     return context.unitOf(record, (isAtCredit ? creditHome : debitHome)(record, 0));
   });
-  // An import that was refused leaves an erased note, and may be booked elsewhere with the same time.
+  // A refused import leaves an erased note, and may since have been booked in another unit with the
+  // same timestamp.
   const isOpen = (i: number) =>
     found[i] === undefined ||
     isArchived(found[i].note) ||

@@ -1,7 +1,7 @@
 /**
- * The records of a request's transfers are followed, in the same array, by a packed note
- * (ledger/note.ts) for each that has the flag `noted`. So notes go wherever their records go, and
- * count wherever bytes are counted. A request without notes ends with its records.
+ * In a request, the transfer records are followed, in the same array, by one packed note
+ * (ledger/note.ts) for each transfer with the flag `noted`. So notes travel with their records, and
+ * count in every byte limit. A request without notes ends after its records.
  */
 import { RECORD_WORDS, WORD_BYTES } from '../../../ledger/layout.ts';
 import { isNoted, NONCE_BYTES, NoteWord, noteEnd, writeNoteHash } from '../../../ledger/note.ts';
@@ -15,7 +15,10 @@ export function hasNotes(records: Uint32Array, count: number): boolean {
   return records.length > count * RECORD_WORDS;
 }
 
-/** Gives every note a nonce, and its hash. */
+/**
+ * Writes a random nonce (salt) and the resulting hash into each transfer note of a request, in
+ * place.
+ */
 export function saltNotes(
   records: Uint32Array,
   count: number,
@@ -30,13 +33,16 @@ export function saltNotes(
   }
 }
 
-/** Finds the notes of a request by the numbers of their transfers. */
+/** An index of the transfer notes in a request's packed array, by the index of the transfer. */
 export class RequestNotes {
   readonly #records: Uint32Array;
-  /** The note of a transfer ends where that of the next one starts. It may have no words. */
+  /**
+   * The word offset of each transfer's note, and finally the end of the last. A transfer without a
+   * note has an empty range.
+   */
   readonly #starts: number[] = [];
 
-  /** The result is null if the request has no notes. */
+  /** Returns the index of the request's notes, or null if it has none. */
   static of(records: Uint32Array, count: number): RequestNotes | null {
     return hasNotes(records, count) ? new RequestNotes(records, count) : null;
   }
@@ -71,7 +77,7 @@ export class RequestNotes {
   }
 }
 
-/** Makes a request of some transfers of another. */
+/** Returns a new request with the records and notes of the transfers at the indexes `events`. */
 export function pickTransfers(
   records: Uint32Array,
   notes: RequestNotes | null,
@@ -87,7 +93,7 @@ export function pickTransfers(
   return picked;
 }
 
-/** Makes one request of many that have one transfer each. */
+/** Coalesces requests of one transfer each into one request: all records, then all notes. */
 export function joinTransfers(
   singles: readonly { readonly records: Uint32Array }[],
   slab: Slab,

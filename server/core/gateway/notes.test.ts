@@ -277,7 +277,7 @@ it('erases the notes of all transfers with an id, also again, but only in the le
   expect([erase(cluster, [1n]), cluster.proposals - before]).toEqual([[alreadyErased], 3]);
 });
 
-it('fills up a page of a search, so that its length tells of no transfer that is hidden', () => {
+it('refills a page of a search, so that its length reveals no hidden transfer', () => {
   const cluster = opened();
   const shown = accountIn(3, 2);
   cluster.createAccounts([accountOf({ id: shown, code: 7 })]);

@@ -27,7 +27,7 @@ const ACCOUNTS = [payer, payee, third].map((id) =>
 );
 const PAY = { id: 10n, debit: payer, credit: payee, amount: 30n };
 const END = { ...PAY, pendingId: 3n, amount: 20n };
-/** The payer gets 100, of which 20 are pending for the payee. The payee has room for 5 more. */
+/** The payer gets 100, of which 20 are pending for the payee. The payee has headroom for 5 more. */
 const BEFORE = [
   { id: 1n, debit: third, credit: payer, amount: 100n },
   { id: 2n, debit: payee, credit: third, amount: 25n },

@@ -7,13 +7,13 @@ import { NO_WORDS, type RequestHandle } from './api.ts';
 type Fail = (error: EvenkeelError) => void;
 
 /**
- * Everything that clients have asked this server, and that it has not answered yet. All of it ends
- * at once when this server is cut off, so that the clients ask another one.
+ * The set of client requests that this server has not answered yet. If the server is cut off from
+ * the cluster, all of them are failed at once, so that the clients try another server.
  */
 export class OpenRequests {
   #fails = new Set<Fail>();
 
-  /** `fail` must end its request, and take itself out. */
+  /** Registers a request by its failure callback, which must end the request and call `delete`. */
   add(fail: Fail): void {
     this.#fails.add(fail);
   }
@@ -22,12 +22,18 @@ export class OpenRequests {
     this.#fails.delete(fail);
   }
 
-  /** Call this several times a second. */
+  /**
+   * Replaces the set by a copy, which keeps garbage collection cheap (see `renewed`). Call it
+   * several times a second.
+   */
   step(): void {
     this.#fails = renewed(this.#fails);
   }
 
-  /** Nobody here knows whether the requests were done, but another server may. */
+  /**
+   * Fails every open request with `outcome_unknown`: this server can't tell whether they took
+   * effect, but another one may.
+   */
   failAll(why: string): void {
     for (const fail of this.#fails) {
       fail(new EvenkeelError('outcome_unknown', why));
@@ -35,7 +41,10 @@ export class OpenRequests {
     }
   }
 
-  /** Adds a request that `send` hands to the router. `done` gets the answer, or an error. */
+  /**
+   * Sends a request through `send`, and registers it until it ends. `done` gets the response, or
+   * the error of `failAll`.
+   */
   send(
     send: (answered: RouterDone) => SentRequest,
     done: (error: EvenkeelError | null, words: Uint32Array) => void,

@@ -28,7 +28,7 @@ describe('three units', () => {
   it.each([
     ['the newest rules', RuleVersion.last],
     ['rules that rise meanwhile', RuleVersion.last - 1],
-  ])('keep chains whole and cuts level for overlapping requests, by %s', (_, rules) => {
+  ])('keep chains whole and cuts balanced for overlapping requests, by %s', (_, rules) => {
     const chains = { booked: 0, refused: 0 };
     for (const [i, worldSeed] of fc.sample(seed, 20).entries()) {
       // Few random chains are booked, so a seed may need more worlds.

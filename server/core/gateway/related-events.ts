@@ -2,21 +2,33 @@ import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout
 import { resolves } from '../../../ledger/row-kind.ts';
 
 const W = TransferWord;
-/** With any of these flags a transfer may make later ones wait. */
+/**
+ * Mask of all transfer flags except `pending` and `noted`. With any of them, a transfer may make
+ * later ones wait.
+ */
 const SPECIAL = ~(((TransferFlag.pending | TransferFlag.noted) << 16) | 0xffff);
-/** A transfer has three ids. With this many counters about one in ten is wrongly marked. */
+/**
+ * Size of the counting filter per transfer. With 3 ids in each transfer, about 1 transfer in 10 is
+ * a false positive.
+ */
 const COUNTERS_PER_TRANSFER = 64;
-/** A counter has two bits, which say that it was hit once, and more than once. */
+/**
+ * Counters per 32-bit word. A counter's 2 bits mean "hit at least once" and "hit more than once".
+ */
 const COUNTERS_PER_WORD = 16;
 
-/** Each bit of a mark says that another transfer may name the same id. */
+/**
+ * Bits that say which of a transfer's ids (debit account, credit account, its own id) another
+ * transfer of the request may also use.
+ */
 export const Shared = { debit: 1, credit: 2, id: 4, all: 7 } as const;
 
 /**
- * Sets a word in `marks` for each transfer from `first` on, and returns the number of those that may
- * share their id or an account with another one. In a bank's batch they are few, and a counting
- * filter finds them for a part of the cost of tables of all ids. A post or void may leave its
- * accounts out, so with one of them all are marked. `ints` gives zeroed memory.
+ * Finds the transfers of a request that may share their id or an account with another one, and
+ * returns their number. It writes `Shared` bits into `marks`, one word for each transfer from
+ * `first` on. Such transfers are usually few, and a counting Bloom filter finds them much faster
+ * than hash tables of all ids. A post or void may omit its accounts, so it causes all transfers to
+ * be marked. `ints` allocates zeroed memory.
  */
 export function markRelated(
   records: Uint32Array,
@@ -46,9 +58,11 @@ export function markRelated(
 }
 
 /**
- * Takes back the marks of accounts on which their own unit keeps the order, and returns the number of
- * transfers that stay marked. Among ordinary transfers on their first try, those are all accounts but
- * the ones that a crossing credits, or that a transfer names which may wait for its id.
+ * Clears the `Shared` marks of accounts whose transfers all reach the account's unit in one
+ * sub-batch, which keeps their order anyway. Returns the number of transfers still marked. Valid
+ * only on a request's first attempt. An account stays marked if a cross-unit transfer credits it,
+ * or if one of its transfers may have to wait because of a shared id. If any marked transfer is not
+ * ordinary, nothing is cleared and `marks.length` is returned.
  */
 export function unmarkLocal(
   records: Uint32Array,
@@ -96,7 +110,10 @@ function twice(counters: Int32Array, counter: number): number {
   return (counters[counter >>> 4]! >>> ((counter & 15) * 2 + 1)) & 1;
 }
 
-/** This needs no seed, because ids that are made to collide only get marked. */
+/**
+ * Hashes a 128-bit id. It needs no seed, because deliberate collisions only cause harmless false
+ * positives.
+ */
 function hash(words: Uint32Array, at: number): number {
   return (
     Math.imul(words[at]!, 0x9e37_79b1) ^

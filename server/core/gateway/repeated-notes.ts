@@ -10,8 +10,10 @@ import type { RequestNotes } from './noted-records.ts';
 import { twinInChain } from './routing.ts';
 
 /**
- * Apply can't read stored notes, so it answers `exists` whatever they say. This compares them, and
- * corrects the results. It gives null, and does not call `done`, if there is nothing to compare.
+ * Compares the note of each transfer whose result is `exists` with the stored note, and changes the
+ * status to `exists_with_different_note` where they differ. The state machine can't do that,
+ * because it can't read stored notes. Returns null, without calling `done`, if no note has to be
+ * read.
  */
 export function compareRepeatedNotes(
   context: ReadContext,

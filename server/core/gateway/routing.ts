@@ -7,38 +7,50 @@ import { sameId } from '../books/row.ts';
 import type { GatewayContext } from './context.ts';
 
 const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
-/** Account and transfer records have this word, and the `linked` bit, in the same place. */
+/**
+ * Offset of the word with the flags. It is the same in account and transfer records, and so is the
+ * `linked` bit.
+ */
 const CODE_AND_FLAGS = TransferWord.codeAndFlags;
 const LINKED = TransferFlag.linked << 16;
 
 export type EventKind = 'accounts' | 'transfers';
 
 /**
- * Stands for the unit of an event whose home must be found first (find-homes.ts), and of an id that
- * names no client's account.
+ * Placeholder for a unit number: the event's unit must be looked up first, or the id belongs to no
+ * client's account.
  */
 export const NO_UNIT = 0;
 
-/** What earlier rounds have found out about a transfer or chain. */
+/** What earlier attempts have revealed about the route of a transfer or chain. */
 export interface Found {
-  /** Its posts and voids name all accounts that could be found. */
+  /**
+   * Whether the accounts that its posts and voids omit have been looked up, and filled in where
+   * possible.
+   */
   isNamed: boolean;
-  /** Only its unit knew that it goes over units. */
+  /** Whether a unit has reported that the chain spans units, which its records did not show. */
   crosses: boolean;
-  /** It is expected to be refused in this way (ledger/doubt.ts), unless this is 0. */
-  doubt: number;
+  /**
+   * The packed provisional refusal (ledger/doubt.ts) that the next attempt must confirm in all
+   * units concerned, or 0.
+   */
+  provisional: number;
 }
 
 /**
- * Decides which unit each event of a request goes to. An account goes to its own unit. A transfer
- * goes to its home (ledger/spread.ts), or to the unit of its credit side if that side is balanced.
- * Chains over units first get the accounts of their posts and voids (name-accounts.ts).
+ * Decides to which unit each event of a request is sent. A new account goes to the unit that owns
+ * its id. A transfer goes to its debit account's unit, or to its credit account's if it has the
+ * flag `balancingCredit` or debits a spread (sharded) account. A chain goes to the unit of its
+ * first account.
  */
 export class Routing {
   readonly #context: GatewayContext;
   readonly #kind: EventKind;
   readonly #records: Uint32Array;
-  /** The last result of `unitOf` is the first unit of a chain whose accounts live in several. */
+  /**
+   * Second result of the last `unitOf` call: whether the events must be sent as a cross-unit chain.
+   */
   isOverUnits = false;
 
   constructor(context: GatewayContext, kind: EventKind, records: Uint32Array) {
@@ -48,15 +60,15 @@ export class Routing {
   }
 
   /**
-   * Finds the unit of the single event or the chain from `start` up to `end`. Posts and voids that
-   * don't name their accounts, and the chains that they are in, get NO_UNIT.
+   * Returns the unit for the single event or chain from index `start` up to `end`, and sets
+   * `isOverUnits`. Returns NO_UNIT if accounts that a post or void omits must be looked up first.
    */
   unitOf(start: number, end: number, found: Readonly<Found> | undefined): number {
-    const doubt = found?.doubt ?? 0;
-    this.isOverUnits = doubt !== 0;
-    if (doubt !== 0) {
+    const provisional = found?.provisional ?? 0;
+    this.isOverUnits = provisional !== 0;
+    if (provisional !== 0) {
       const records = { words: this.#records, at: start * RECORD_WORDS, stride: RECORD_WORDS };
-      return doomedUnitAfter(NO_UNIT, records, doubt, {
+      return doomedUnitAfter(NO_UNIT, records, provisional, {
         ownerOf: (words, at) => this.#context.unitOf(words, at),
         slots: this.#context.units(),
       });
@@ -79,21 +91,24 @@ export class Routing {
     const isNamed = found?.isNamed === true;
     const hasUnnamed = this.#kind === 'transfers' && this.#hasUnnamed(start, end);
     if (crosses && hasUnnamed && !isNamed) return NO_UNIT;
-    // An event whose pending transfer nobody knows is refused as in any chain over units. Any other
-    // chain may turn out to be within one unit, now that its accounts are named.
+    // A post or void whose pending transfer no unit has is refused as in any cross-unit chain. Any
+    // other chain may turn out to be local, now that its accounts are filled in.
     this.isOverUnits = crosses || (isNamed && hasUnnamed);
-    // The chain begins where its first account lives. If it names no account, every unit gives the
-    // same answer.
+    // The chain begins in the unit of its first account. If it names no account, every unit gives
+    // the same result.
     return unit === NO_UNIT ? this.#context.units()[0]! : unit;
   }
 
-  /** True if the event creates a spread account. */
+  /**
+   * Whether the event creates a spread (sharded) account in a cluster of several units, and so
+   * involves them all.
+   */
   #isEverywhere(event: number): boolean {
     const isSpread = isSpreadId(this.#records, event * RECORD_WORDS + AccountWord.id);
     return this.#kind === 'accounts' && isSpread && this.#context.units().length > 1;
   }
 
-  /** Finds the unit of an event outside of chains. */
+  /** Returns the unit for an event that is in no chain, or NO_UNIT if it must be looked up. */
   #homeOf(event: number): number {
     const at = event * RECORD_WORDS;
     if (this.#kind === 'accounts') return this.#context.unitOf(this.#records, at + AccountWord.id);
@@ -109,7 +124,10 @@ export class Routing {
     return this.#context.unitOf(this.#records, start);
   }
 
-  /** The event's home, or the unit of its credit side if the home side names no account. */
+  /**
+   * Returns the unit of a new account or of a transfer's debit side, or else of its credit side.
+   * NO_UNIT if the event names no client's account.
+   */
   #firstUnit(event: number): number {
     const at = event * RECORD_WORDS;
     if (this.#kind === 'accounts') return this.#unitNamed(at + AccountWord.id);
@@ -124,8 +142,8 @@ export class Routing {
   }
 
   /**
-   * An event that names no account can go to any unit. But the pending transfer of a post or void
-   * may be in any one of several.
+   * Whether an event that names no account may still need a particular unit: true for a post or
+   * void in a cluster of several units, whose pending transfer could be in any.
    */
   #mayBeAnywhere(event: number): boolean {
     const isResolving = this.#kind === 'transfers' && (this.#flags(event) & RESOLVES) !== 0;
@@ -139,7 +157,10 @@ export class Routing {
     return false;
   }
 
-  /** The unit of the account id there. 0 and the ledger's own ids name no client's account. */
+  /**
+   * Returns the unit of the account id at word `at`, or NO_UNIT for 0 and for the ledger's internal
+   * ids.
+   */
   #unitNamed(at: number): number {
     if (isZero(this.#records, at) || isHighHalfMax(this.#records, at)) return NO_UNIT;
     return this.#context.unitOf(this.#records, at);
@@ -151,7 +172,7 @@ export class Routing {
 }
 
 /**
- * Gives the index after the last event of the chain that `event` begins. An event outside of chains
+ * Returns the index after the last event of the chain that begins at `event`. An unlinked event
  * counts as a chain of one.
  */
 export function chainEnd(records: Uint32Array, count: number, event: number): number {

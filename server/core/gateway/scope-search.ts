@@ -8,8 +8,9 @@ import { concat } from '../words.ts';
 import type { LedgerGateway, RequestHandle } from './api.ts';
 
 /**
- * Finds out for one request whether its accounts lie inside a scope. This server's replicas know
- * most of them. Leaders are asked for those of other units, and for those created a moment ago.
+ * Determines, for the authorization of one request, whether its accounts are within a caller's
+ * scope. This server's replicas know most accounts. Leaders are asked for accounts of other units,
+ * and for those created a moment ago.
  */
 export class ScopeSearch implements RequestHandle {
   readonly #gateway: Pick<LedgerGateway, 'lookupAccounts'>;
@@ -28,14 +29,20 @@ export class ScopeSearch implements RequestHandle {
     this.#fail = fail;
   }
 
-  /** After `find`, null means that there is no such account. */
+  /**
+   * Whether the account is within the scope. After `find` has covered the id, null means that the
+   * account does not exist.
+   */
   readonly isInside: IsInside = (scope, ids, at) => {
     const here = this.#isInsideHere(scope, ids, at) ?? null;
     const found = here === null ? this.#found.get(keyOf(ids, at)) : undefined;
     return found === undefined ? here : scope.hasAccount(found, 0);
   };
 
-  /** Calls `then` once the accounts with ids at these places are known, which may be at once. */
+  /**
+   * Looks up the accounts whose ids are at these word offsets, unless this server knows them. Then
+   * calls `then`, possibly at once.
+   */
   find(words: Uint32Array, places: readonly number[], then: () => void): void {
     const unknown = places.filter(
       (at) =>
@@ -44,7 +51,7 @@ export class ScopeSearch implements RequestHandle {
     this.#lookUp(concat(unknown.map((at) => words.subarray(at, at + 4))), then);
   }
 
-  /** The other request is cancelled together with this one. */
+  /** Attaches another request, so that cancelling this search cancels it too. */
   add(handle: RequestHandle): this {
     this.#handles.push(handle);
     return this;

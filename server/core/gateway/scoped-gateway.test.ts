@@ -72,7 +72,7 @@ it('passes `consistent` on, and leaves out the statements of accounts outside', 
 it.each([
   [{}, true],
   [{ ledger: OWN_LEDGER }, false],
-])('lets a writer with the limits %o bundle by debit unit: %s', (limits, expected) => {
+])('lets a writer with the limits %o coalesce by debit unit: %s', (limits, expected) => {
   const rights = rightsOf([{ ...unlimitedGrant('teller', 'writer'), ...limits }]);
   const gateway = { bundlesByDebitUnit: true } as LedgerGateway;
   const scoped = new ScopedGateway(gateway, () => undefined, 'teller', rights);

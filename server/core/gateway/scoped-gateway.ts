@@ -50,14 +50,16 @@ import { ScopeSearch } from './scope-search.ts';
 const SIDES = [TransferWord.debitAccountId, TransferWord.creditAccountId] as const;
 
 /**
- * The books as one caller may see and change them. The stored accounts decide, and never what a
- * request says of them. A write that reaches outside is refused whole, and a read leaves out what
- * lies outside. Neither tells an account outside from one that doesn't exist.
+ * An authorizing wrapper that confines one caller to the accounts that its grants cover (its
+ * scope). The stored accounts decide, never what a request claims about them. A write that reaches
+ * outside the scope is refused as a whole, and a read omits what is outside. Neither reveals
+ * whether such an account exists.
  *
- * The role `compliance` sets and lifts blocks, and sees accounts and their blocks (block-rights.ts).
- * In a reserved ledger, the bank's accounts need the role `lender` too (bank-rights.ts).
+ * The role `compliance` sets and lifts account blocks (freezes), and sees accounts and their blocks
+ * (block-rights.ts). In a ledger that is reserved for the bank, the bank's accounts also need the
+ * role `lender` (bank-rights.ts).
  *
- * A request that needs no unit for its refusal has its `done` called at once.
+ * If a refusal needs no unit, `done` is called synchronously.
  */
 export class ScopedGateway implements LedgerGateway {
   readonly #gateway: LedgerGateway;
@@ -72,7 +74,10 @@ export class ScopedGateway implements LedgerGateway {
     this.#rights = rights;
   }
 
-  /** A narrower grant may have to ask each credit unit before anything of a request is booked. */
+  /**
+   * Whether transfers may be coalesced by debit unit alone. Not with a limited write scope, whose
+   * check may have to ask each credit unit before anything is booked.
+   */
   get bundlesByDebitUnit(): boolean {
     return this.#rights.writes.isAll && this.#gateway.bundlesByDebitUnit === true;
   }
@@ -93,7 +98,8 @@ export class ScopedGateway implements LedgerGateway {
       : ids.filter((at) => this.#isInside(writes, records, at) === undefined);
     const search = this.#search(done);
     search.find(records, elsewhere, () => {
-      // The statuses of an id that is taken would tell the other account field by field.
+      // An id that is taken outside the scope is refused too: the `exists_with_…` statuses would
+      // reveal that account field by field.
       const event = ids.findIndex((at) =>
         isBlockAccountId(records, at)
           ? !mayCreateBlockAccount(this.#rights, records, at)
@@ -136,6 +142,10 @@ export class ScopedGateway implements LedgerGateway {
     return search;
   }
 
+  /**
+   * Calls `book`, unless a transfer needs the role `lender` in a reserved ledger. Posts and voids
+   * may need a lookup first.
+   */
   #unlessBarred(
     records: Uint32Array,
     count: number,
@@ -158,10 +168,10 @@ export class ScopedGateway implements LedgerGateway {
     const placeOf = (event: number) => event * RECORD_WORDS + TransferWord.pendingId;
     const ids = concat(events.map((event) => records.subarray(placeOf(event), placeOf(event) + 4)));
     const found: GatewayDone = (error, rows) => {
-      // The bank's holds are never archived.
+      // The bank's pending transfers are never archived.
       if (error !== null && !(error instanceof ArchivedError)) return done(error, NO_WORDS);
       let at = 0;
-      // The rows are in the order of the events, without those that nobody has.
+      // The rows are in the order of the events, without the ids that were not found.
       for (const event of events) {
         if (at === rows.length || !sameId(rows, at, records, placeOf(event))) continue;
         if (isBarredHold(this.#rights, rows, at)) return void refuse(event);
@@ -241,7 +251,10 @@ export class ScopedGateway implements LedgerGateway {
     return search.add(this.#gateway.accountTransfers(query, found));
   }
 
-  /** `archived` would tell that an account outside exists. `then` gets `queries` if none is to blame. */
+  /**
+   * Passes `then` the queries that may report the error `archived`, which would reveal that an
+   * account outside the scope exists. It passes `queries` itself if none has to be dropped.
+   */
   #unlessOutside(
     search: ScopeSearch,
     queries: readonly AccountTransfersRequest[],
@@ -276,8 +289,9 @@ export class ScopedGateway implements LedgerGateway {
 
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
     const search = this.#search((error) => done(error, NO_WORDS, NO_TOKEN));
-    // A unit lets a transfer pass if it has only its note, or if its server doesn't know the other
-    // account yet. The page is filled up then, since a short one would tell of that transfer.
+    // A unit returns a transfer unchecked if it has only its note, or if its server doesn't know
+    // the other account yet. The page is then refilled after filtering, because a short page would
+    // reveal that transfer.
     const ask = (asked: TransferQuery, kept: readonly Uint32Array[]): void => {
       const found: PageDone = (error, rows, pageToken) =>
         this.#shown(search, rows, (shown) => {
@@ -293,7 +307,10 @@ export class ScopedGateway implements LedgerGateway {
     return search;
   }
 
-  /** Units leave rows out themselves, or short pages and their tokens would tell of those rows. */
+  /**
+   * Adds the caller's read scope to a query, so that the units filter the rows. Filtering here
+   * would reveal hidden rows through short pages and their tokens.
+   */
   #scoped<Query extends AccountQuery>(query: Query): Query {
     const { reads } = this.#rights;
     return reads.isAll ? query : { ...query, scope: reads };
@@ -303,7 +320,10 @@ export class ScopedGateway implements LedgerGateway {
     return new ScopeSearch(this.#gateway, this.#isInside, (error) => done(error, NO_WORDS));
   }
 
-  /** A transfer shows if one of its sides lies inside, and a block or lift to `compliance` too. */
+  /**
+   * Passes `done` the transfer rows that the caller may see: those with an account in its read
+   * scope and, for the role `compliance`, account blocks (freezes) and their lifts.
+   */
   #shown(search: ScopeSearch, rows: Uint32Array, done: (shown: Uint32Array) => void): void {
     const { reads, complies } = this.#rights;
     if (reads.isAll) {
@@ -317,7 +337,10 @@ export class ScopedGateway implements LedgerGateway {
     search.find(rows, sides, () => done(rowsWhere(rows, TRANSFER_ROW_WORDS, shows)));
   }
 
-  /** Gives the place of the first account's id that is not known to lie inside, or -1. */
+  /**
+   * Returns the word offset of the first account id that is not known to be within the scope that
+   * its transfer needs, or -1.
+   */
   #firstOutside(
     records: Uint32Array,
     count: number,
@@ -338,7 +361,10 @@ export class ScopedGateway implements LedgerGateway {
     return -1;
   }
 
-  /** Only the debit account must lie within the grants of the role `overdrawer`. */
+  /**
+   * Whether the transfer overdraws an account outside the caller's `overdrawer` scope. Only the
+   * debit account has to be within it.
+   */
   #overdrawsOutside(records: Uint32Array, at: number, isInside: IsInside): boolean {
     const { overdraws } = this.#rights;
     if (overdraws.isAll || !isOverdrawing(records, at)) return false;
@@ -388,7 +414,7 @@ function firstOutside(
   return -1;
 }
 
-/** Gives the places of both accounts' ids in each of so many transfers. */
+/** Returns the word offsets of the debit and credit account ids of `count` transfers. */
 function sidesOf(count: number, rowWords: number): number[] {
   return Array.from({ length: 2 * count }, (_, i) => (i >> 1) * rowWords + SIDES[i & 1]!);
 }

@@ -1,10 +1,10 @@
-/** The slab has room for 256 records. */
+/** Size of one slab in 32-bit words: enough for 256 records. */
 const SLAB_WORDS = 8_192;
 
 /**
- * Gives out zeroed word arrays that are cut from larger ones, because a separate array for a
- * message of one transfer would cost more than decoding it. Nothing is given back: a slab is freed
- * when all its pieces are gone.
+ * A bump allocator for zeroed word arrays, cut from larger buffers. A separate buffer for a message
+ * of one transfer would cost more than decoding it. Nothing is reused: the garbage collector frees
+ * a slab when all its arrays are gone.
  */
 export class Slab {
   #buffer = new ArrayBuffer(0);

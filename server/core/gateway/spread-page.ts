@@ -29,13 +29,13 @@ import { addBalances } from './spread-parts.ts';
 const ROW_WORDS = TRANSFER_ROW_WORDS + BALANCES_WORDS;
 const NO_PAGE: UnitPage = { more: false, position: 0n, rows: [] };
 
-/** What a unit has answered about its part of the account. */
+/** One unit's response about its part of a spread (sharded) account. */
 interface PartAnswer {
-  /** The account's record is null if the unit has no part of it, or not yet. */
+  /** The part's account record, or null if the unit has no part of the account yet. */
   readonly record: Uint32Array | null;
-  /** The part's balances before the oldest row of its page. They are empty if they are archived. */
+  /** The part's balances before the oldest row of its page. Empty if they are archived. */
   readonly before: Uint32Array;
-  /** The part's balances at the point where reading begins. */
+  /** The part's balances at the position where this page starts reading. */
   readonly start: Uint32Array;
   readonly page: UnitPage;
 }
@@ -48,14 +48,15 @@ const NOTHING: PartAnswer = {
 };
 
 /**
- * A page of a spread account's transfers: those of all its parts, merged by time. If balances are
- * asked for, each unit gives all rows of its part, with the part's balances after each. So the
- * balances after a listed row are the sums over all parts at that point.
+ * Reads one page of a spread (sharded) account's transfers, by merging those of its parts in all
+ * units by time. If balances are requested, each unit returns all rows of its part, unfiltered,
+ * with the part's running balances. The balances after a listed row are the sums over all parts at
+ * that point.
  */
 export class SpreadPage implements RequestHandle {
   readonly #sent: SentRequest[];
 
-  /** Throws EvenkeelError if the token doesn't fit. */
+  /** Starts the read. Throws EvenkeelError if the page token does not match the query. */
   constructor(context: GatewayContext, { filter, token }: PageRequest, done: PageDone) {
     const kind = RequestKind.accountTransfers;
     const units = context.units();
@@ -83,8 +84,8 @@ export class SpreadPage implements RequestHandle {
 }
 
 /**
- * Asks for the next rows of the unit's part. If a condition may leave out many of them, more are
- * asked for.
+ * Returns the filter for the next rows of one unit's part of the account. With balances, rows are
+ * filtered only in the gateway, so a query with conditions requests at least READ_UNIT_ROWS_MIN.
  */
 function partFilter(filter: Uint32Array, cursor: Cursor, limit: number): Uint32Array {
   if (!hasBit(filter, FilterBit.balances)) return unitFilter(filter, cursor, limit);
@@ -95,8 +96,9 @@ function partFilter(filter: Uint32Array, cursor: Cursor, limit: number): Uint32A
 }
 
 /**
- * The unit has no more rows in the range, but its part's balances at the far end of the range
- * belong to all sums. Without balances only its record is needed.
+ * Returns the filter for a unit that has no more rows in the range. It reads the part's balances at
+ * the end of the range, which count in every sum, or only its account record if no balances are
+ * wanted.
  */
 function edgeFilter(filter: Uint32Array): Uint32Array {
   const { from, to } = boundsOf(filter);
@@ -154,7 +156,10 @@ function finish(
   done(null, concat([account, ...rows]), tokenOf(kind, filter, merged.cursors));
 }
 
-/** Picks the merged rows that are to be listed, and adds the sums after each. */
+/**
+ * Returns the merged rows that match the filter, each followed by the balances after it, summed
+ * over all units.
+ */
 function withSums(
   filter: Uint32Array,
   told: readonly PartAnswer[],

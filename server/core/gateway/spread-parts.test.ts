@@ -3,7 +3,7 @@ import { BALANCES_WORDS } from '../../../ledger/layout.ts';
 import { fourOf } from '../reads/testing/query.ts';
 import { addBalances } from './spread-parts.ts';
 
-it('sums of parts that together hold more than a balance can say stay at the most it can', () => {
+it("the sum of a spread account's parts saturates at the largest balance", () => {
   const sums = new Uint32Array(2 + BALANCES_WORDS);
   const part = new Uint32Array(BALANCES_WORDS);
   part.fill(0xffff_ffff, 4, 8);

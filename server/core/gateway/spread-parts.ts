@@ -2,13 +2,14 @@ import { BALANCES_WORDS } from '../../../ledger/layout.ts';
 import { add, sumOverflows } from '../../../ledger/u128.ts';
 import type { ReadContext } from './context.ts';
 
-// Every unit has a part of each spread account (ledger/spread.ts). The account's balances are the
-// sums of its parts, each as of its own read.
+// Every unit has a part of each spread (sharded) account (ledger/spread.ts). The account's balances
+// are the sums of its parts, each as of the time at which it was read.
 
 const SPREAD_ID = Uint32Array.of(0, 0, 0xffff_fffe, 0xffff_ffff);
 
 /**
- * All spread ids are in one slot, so one unit decides about all of them. These are the other units.
+ * Returns the units that hold the other parts of spread (sharded) accounts: all except the one unit
+ * that owns every spread id and decides whether such an account exists.
  */
 export function unitsOfParts(context: ReadContext): number[] {
   const own = context.unitOf(SPREAD_ID, 0);
@@ -16,8 +17,7 @@ export function unitsOfParts(context: ReadContext): number[] {
 }
 
 /**
- * Adds a part's four balances. Each part may hold up to 2^128-1, and a sum that would pass this
- * stays there.
+ * Adds the 4 balances of one part of a spread (sharded) account to `sums`, saturating at 2^128-1.
  */
 export function addBalances(
   sums: Uint32Array,

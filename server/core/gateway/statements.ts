@@ -2,8 +2,8 @@ import type { AccountTransfersRequest } from '../reads/query.ts';
 import type { LedgerGateway, RequestHandle, StatementPage, StatementsDone } from './api.ts';
 
 /**
- * Reads a page of each account, all at once. `done` is called once: with the pages of the accounts
- * that exist, in their order, or with the first error.
+ * Reads one statement page for each query, in parallel. `done` is called once: with the pages of
+ * the accounts that exist, in query order, or with the first error.
  */
 export function readStatements(
   gateway: Pick<LedgerGateway, 'accountTransfers'>,

@@ -72,7 +72,7 @@ function take(units: readonly FakeUnit[], epoch: number) {
   return { told, proposals: kinds.filter((kind) => kind === RequestKind.propose).length, kinds };
 }
 
-it('takes the epoch after the newest of any unit, and reads long seals in parts', () => {
+it('takes the epoch after the newest of any unit, and reads long seals in chunks', () => {
   const units = [new FakeUnit(2), new FakeUnit(6)];
   const { told, proposals, kinds } = take(units, 0);
   expect([told, proposals]).toEqual(['epoch 7', 2]);

@@ -3,19 +3,28 @@ import { READ_PAUSE_MS_MAX, READ_PAUSE_MS_MIN, READ_WAIT_MS_MAX } from '../limit
 import type { RequestHandle } from './api.ts';
 import type { ReadContext } from './context.ts';
 
-/** What is delayed can't be taken back, so the time limit is looked at in steps of this length. */
+/**
+ * Interval at which a read checks its time limit. Timers can't be cancelled, so one long timer
+ * would outlive the read.
+ */
 const WATCH_MS = 100;
 
-/** A read that may have to ask several times. It fails once it has taken READ_WAIT_MS_MAX. */
+/**
+ * The time limit, pauses and cancellation of a read that may need several attempts. The read fails
+ * with `unavailable` after READ_WAIT_MS_MAX.
+ */
 export class WaitingRead implements RequestHandle {
   readonly #context: ReadContext;
   readonly #begunMs: number;
   #sent: RequestHandle[] = [];
-  /** Counts the attempts, so that the pauses of an earlier one come to nothing. */
+  /** Number of the current attempt. Timers of earlier attempts do nothing. */
   #attempt = 0;
   #isEnded = false;
 
-  /** `waitsFor` tells what the read is waiting for, and completes "the read has waited for". */
+  /**
+   * Starts the time limit. `waitsFor` returns the end of the error text "the read has waited … s
+   * for …".
+   */
   constructor(context: ReadContext, waitsFor: () => string, fail: (error: EvenkeelError) => void) {
     this.#context = context;
     this.#begunMs = context.nowMs();
@@ -33,12 +42,15 @@ export class WaitingRead implements RequestHandle {
     watch();
   }
 
-  /** The request is cancelled with the read, or with its attempt. */
+  /** Attaches a request, which is cancelled when the attempt or the whole read ends. */
   keep(sent: RequestHandle): void {
     this.#sent.push(sent);
   }
 
-  /** Calls back after a pause that grows with the wait, unless the attempt has ended by then. */
+  /**
+   * Calls back after a pause that grows with the time already waited, unless the attempt has ended
+   * by then.
+   */
   afterPause(then: () => void): void {
     const attempt = this.#attempt;
     const nowMs = this.#context.nowMs();
@@ -48,14 +60,14 @@ export class WaitingRead implements RequestHandle {
     });
   }
 
-  /** Cancels all requests and pauses that are under way. */
+  /** Cancels the requests and pauses of the current attempt. */
   endAttempt(): void {
     this.#attempt += 1;
     for (const sent of this.#sent) sent.cancel();
     this.#sent = [];
   }
 
-  /** Must also be called when the read has its answer. */
+  /** Ends the read and stops its time limit. Must also be called when the read has succeeded. */
   cancel(): void {
     this.#isEnded = true;
     this.endAttempt();

@@ -71,7 +71,7 @@ function dispatch(
     return request.start(progress !== undefined);
   }
   invariant(kind === 'transfers', 'accounts are coalesced');
-  invariant(!balances, 'a bundle with balances has several routes');
+  invariant(!balances, 'a coalesced request with balances has several routes');
   const report: BundleProgress = (ended, results) => {
     tracked.releaseEarly(ended, results);
     progress(ended, results);

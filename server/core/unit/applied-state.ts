@@ -24,38 +24,51 @@ import type { UnitEnvironment } from './environment.ts';
 import { assertKnownRules } from './known-rules.ts';
 import { WriteBackTimer } from './write-back-timer.ts';
 
-/** Decides when a fold that was taken may go into the books (promotion/hold.ts). */
+/**
+ * Decides when a write batch may be committed to a unit's SQLite books. A remote server delays them
+ * so that its units' books stay consistent with each other, for a disaster promotion
+ * (promotion/hold.ts).
+ */
 export interface WriteBackGate {
-  /** Calls `commit` now or later. */
+  /** Calls `commit`, at once or when the unit's write batch may be written. */
   admit(unit: number, commit: () => void): void;
-  /** The unit's books change without waiting. A fold of it that waits is committed now. */
+  /**
+   * Announces that the unit's books change outside the gate, as by a snapshot. A write batch of the
+   * unit that waits is committed now.
+   */
   bypass(unit: number): void;
 }
 
 export interface AppliedStateOptions {
   readonly machine: MachineOptions;
-  /** A random u32 sets this replica's folds apart from those of others. */
+  /** A random u32 that staggers this replica's write-backs against those of other replicas. */
   readonly batchSeed: number;
-  /** Each slot has the number of the unit that owns it. */
+  /** The owning unit of each hash slot of account ids. */
   readonly slots: Uint16Array;
-  /** The newest rules that this server can apply. */
+  /** The newest version of the state machine's rules that this server can apply. */
   readonly ruleVersion: number;
   readonly unpacker: EntryUnpacker;
   readonly journal: CrossingJournal;
   readonly gate: WriteBackGate;
-  /** The machine has applied a command. */
+  /** Called after the state machine has applied a command entry, with its results. */
   applied(entry: Entry, results: Results): void;
-  /** The books have caught up with a part of what is applied, so the machine may take more. */
+  /**
+   * Called when a write-back to the SQLite books has ended, so the state machine may be ready for
+   * more entries.
+   */
   writtenBack(): void;
   readonly comparison: Pick<ReplicaComparison, 'loaded' | 'applied'>;
-  /** The running machine has halted. */
+  /** Called when corruption halts the state machine after the start. */
   halted(cause: EvenkeelError): void;
 }
 
 const NONE_FOUND: readonly LookUpResult[] = [];
 const NO_ROWS: readonly (Uint32Array | null)[] = [];
 
-/** Applies a command, with what the machine must know of its books. `words` are its payload. */
+/**
+ * Applies a command entry, whose payload is `words`. It first reads from the SQLite books the ids
+ * and rows that the state machine does not have in memory, so that applying does no I/O.
+ */
 export function applyToMachine(
   machine: Machine,
   books: Books,
@@ -69,34 +82,38 @@ export function applyToMachine(
 }
 
 /**
- * All that a replica has applied: its machine in memory, and its books on disk, which follow in
- * larger steps.
+ * The applied state of one replica: the state machine in memory, which acts as a write-back cache,
+ * and the SQLite books on disk, which follow in large write batches.
  */
 export class AppliedState implements StateMachine {
   readonly books: Books;
-  /** The membership that the books had at start. */
+  /** The Raft membership that the SQLite books had at start, or null if they had none. */
   readonly membership: Membership | null;
-  /** The machine takes no entries for now. */
+  /** Whether applying is paused, which catch-up requests while it replaces the books. */
   isPaused = false;
   readonly #options: AppliedStateOptions;
   readonly #env: UnitEnvironment;
   readonly #log: Log;
   #machine: Machine;
-  /** The machine can't go on after this index until its books are replaced. */
+  /**
+   * Set while the state machine is halted by corruption: its last applied index, and the cause.
+   * Only new books end a halt.
+   */
   #halt: { readonly index: number; readonly cause: EvenkeelError } | null = null;
   #isWritingBack = false;
   #idsDueMs = 0;
   readonly #writeBackTimer: WriteBackTimer;
   /**
-   * Books that were copied from another replica, from the moment that consensus got their snapshot
-   * until they are in force.
+   * The books of a received snapshot, from when they are complete until they are installed.
+   * Otherwise null.
    */
   #copied: { readonly index: number; readonly build: BooksBuild } | null = null;
   #afterWriteBack: (() => void) | null = null;
 
   /**
-   * Throws EvenkeelError, before anything is written, if the log can't be trusted or a newer release
-   * is needed. With corrupt books the machine is empty, and halted at the start of the log.
+   * Loads the state machine from the unit's SQLite books. Throws EvenkeelError, before anything is
+   * written, if the log can't be trusted or a newer release is needed. If the books are corrupt,
+   * the machine is empty, and halted at the start of the log.
    */
   constructor(options: AppliedStateOptions, log: Log, env: UnitEnvironment) {
     const { unit } = options.machine;
@@ -114,10 +131,7 @@ export class AppliedState implements StateMachine {
     assertKnownRules(options.ruleVersion, image, log.unit(unit));
   }
 
-  /**
-   * The machine starts at the index of the books. Another one replaces it when copied books are
-   * installed.
-   */
+  /** The state machine. Installing a snapshot replaces it, so do not keep the reference. */
   get machine(): Machine {
     return this.#machine;
   }
@@ -134,7 +148,7 @@ export class AppliedState implements StateMachine {
     return this.#halt?.cause ?? null;
   }
 
-  /** Halts the machine if the error tells of corrupt books, and throws any other. */
+  /** Halts the state machine if the error reports corrupt books. Rethrows any other error. */
   halt(cause: unknown): void {
     if (!isCorruptBooks(cause)) throw cause;
     this.books.noteCorruption(cause.message);
@@ -142,18 +156,21 @@ export class AppliedState implements StateMachine {
     this.#options.halted(cause);
   }
 
-  /** This turns false before rows that the books don't hold yet fill the memory. */
+  /**
+   * Whether the state machine may take another entry. False while it is paused, halted or
+   * installing a snapshot, and as backpressure once DIRTY_BYTES_MAX are not yet written back.
+   */
   get ready(): boolean {
     const isHeld = this.isPaused || this.isInstalling || this.isHalted;
     return !isHeld && this.#machine.dirtyBytes < DIRTY_BYTES_MAX;
   }
 
-  /** True from `prepare` until the copied books are in force. */
+  /** Whether a snapshot has been passed to `prepare` and is not yet installed. */
   get isInstalling(): boolean {
     return this.#copied !== null;
   }
 
-  /** True while nothing is written to the books, and no copied ones wait. */
+  /** Whether no write-back is in progress and no snapshot waits to be installed. */
   get isAtRest(): boolean {
     return !this.#isWritingBack && this.#copied === null;
   }
@@ -169,7 +186,8 @@ export class AppliedState implements StateMachine {
       this.#apply(entry);
       this.#options.comparison.applied(entry.index, this.#machine.fingerprint);
     } catch (error) {
-      // All reads of the books come before the machine changes.
+      // The books are read before the machine changes, so a corrupt read leaves the entry
+      // unapplied.
       this.halt(error);
     }
   }
@@ -190,14 +208,17 @@ export class AppliedState implements StateMachine {
     this.#options.applied(entry, results);
   }
 
-  /** The copied books for the state at `index` are complete, and the group will ask for them. */
+  /**
+   * Registers the complete books of a snapshot at `index`, for the `install` call that the Raft
+   * group will make.
+   */
   prepare(index: number, build: BooksBuild): void {
     this.#copied = { index, build };
   }
 
   /**
-   * Waits until nothing is written to the books, then switches to the copied ones and loads a new
-   * machine from them.
+   * Installs the prepared snapshot: waits for a running write-back, switches to the snapshot's
+   * books, and loads a new state machine from them.
    */
   install(mark: SnapshotMark, done: () => void): void {
     const copied = this.#copied;
@@ -229,19 +250,22 @@ export class AppliedState implements StateMachine {
     });
   }
 
-  /** A peer whose next entry is compacted is offered the newest state that the books hold. */
+  /**
+   * Records in the log which entry the SQLite books have reached. That state is the snapshot
+   * offered to a peer whose next entry has been compacted.
+   */
   markBooks(mark: SnapshotMark): void {
     this.#log.unit(this.#unit).setBooksMark(mark);
   }
 
-  /** True if `keepUp` has something to do. */
+  /** Whether `keepUp` has work: a write-back, or ids to load into the id filter. */
   isDue(nowMs: number): boolean {
     return this.#idsAreDue(nowMs) || this.#isWriteBackDue(nowMs);
   }
 
   /**
-   * Gives the books what was applied since the last fold, and reads ids from them if the machine
-   * wants some. Call this once a turn.
+   * Starts a write-back to the SQLite books if one is due, and loads the next ids from them while
+   * the state machine fills its id filter. Call it once per event-loop iteration.
    */
   keepUp(membership: Membership): void {
     const machine = this.#machine;
@@ -267,8 +291,8 @@ export class AppliedState implements StateMachine {
   }
 
   /**
-   * `membership` is the one at the machine's index. The result is true if a fold is under way, so
-   * that the books don't hold everything yet.
+   * Starts writing the dirty state back to the SQLite books, if there is any. `membership` is the
+   * Raft membership at the machine's index. Returns whether a write-back is now in progress.
    */
   writeBatch(membership: Membership): boolean {
     if (this.#isWritingBack) return true;
@@ -308,7 +332,10 @@ export class AppliedState implements StateMachine {
     });
   }
 
-  /** If the books are corrupt, or `accept` finds them so, the machine is empty and halted at `index`. */
+  /**
+   * Loads a state machine from the SQLite books. If they are corrupt, or `accept` throws that they
+   * are, the machine is empty and halted at `index`.
+   */
   #load(
     index: number,
     accept: (image: BooksImage) => void,
@@ -331,9 +358,9 @@ export class AppliedState implements StateMachine {
   }
 
   /**
-   * Throws `slots_differ` if the unit shares out accounts in another way than its cluster. It could
-   * then hold a second part of another unit's account, which no statement shows, and this server
-   * would vouch for it.
+   * Throws `slots_differ` if the unit maps accounts to units differently from its cluster. It could
+   * then hold a second copy of another unit's account, which no statement shows and this server
+   * would vouch for.
    */
   #checkSlots({ slots }: Machine): void {
     if (slots === null || slots.every((owner, slot) => owner === this.#options.slots[slot])) return;

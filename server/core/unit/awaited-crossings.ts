@@ -11,56 +11,74 @@ import { ReplyOutcome } from '../peers/messages.ts';
 import { safeIntegerAt } from '../words.ts';
 
 /**
- * Whoever proposed a sub-batch is told once, either its results, or why there are none. Partial
- * results may come before that, if they were asked for.
+ * Receives the outcome (a ReplyOutcome) of a proposed sub-batch, with its results if it was
+ * applied. Called once, after any partial results that were requested.
  */
 export type ProposalDone = (outcome: number, results: Uint32Array) => void;
 
 export const NO_RESULTS = new Uint32Array(0);
 
-/** The results of an applied sub-batch some of whose transfers wait for far units. */
+/**
+ * The results of an applied sub-batch in which some cross-unit transfers still wait for other
+ * units.
+ */
 interface PartialResults {
   readonly words: Uint32Array;
   readonly stride: number;
   readonly done: ProposalDone;
+  /** Number of the sub-batch's cross-unit transfers that are not complete. */
   missing: number;
-  /** The proposer wants partial results, and has all that there are. */
+  /**
+   * Whether the proposer wants partial results and is up to date, so that the next change must be
+   * reported.
+   */
   awaitsNews: boolean;
 }
 
-/** One sub-batch waits for the crossings to one unit whose sequences count up from `first`. */
+/**
+ * A run of cross-unit transfers (crossings) of one sub-batch, to one other unit, with consecutive
+ * sequence numbers from `first`.
+ */
 interface Range {
   readonly first: number;
-  /** The result of each begins at this word. */
+  /** The word offset of each crossing's result within the sub-batch's results. */
   readonly offsets: number[];
   readonly partial: PartialResults;
 }
 
 /**
- * The ranges of one far unit ascend by `first`. They do not overlap, but one may be there twice: a
- * chain that goes on from this unit is asked for by each leader of the unit before it. The question of
- * a former leader may come last, so all of them are answered.
+ * The awaited runs of cross-unit transfers to one other unit, ordered by `first`. They never
+ * overlap in part, but one may be listed twice: each successive leader of the previous unit sends a
+ * chain that continues from this unit. A deposed leader's request may arrive last, so all are
+ * answered.
  */
 interface Ranges {
   all: Range[];
-  /** The last crossing was found here, and the next one usually is. */
+  /** Index in `all` of the last match, which is usually the next match too. */
   last: number;
-  /** So many sub-batches have been answered since their ranges were last removed. */
+  /** Number of sub-batches answered since `all` was last cleaned up. */
   answered: number;
 }
 
-/** Holds back the results of sub-batches until the crossings that they opened are complete. */
+/**
+ * Holds back a leader's response to each sub-batch until the cross-unit transfers (crossings) that
+ * it opened are complete.
+ */
 export class AwaitedCrossings {
   #byUnit: (Ranges | undefined)[] = [];
   #toReport: PartialResults[] = [];
 
-  /** Answers with these results at once, unless some of them are of open crossings. */
+  /**
+   * Takes the results of an applied sub-batch. Calls `done` at once if it opened no cross-unit
+   * transfer, and otherwise when the last of them is complete.
+   */
   add(results: Uint32Array, stride: number, done: ProposalDone, wantsPartial = false): void {
     let partial: PartialResults | null = null;
     const growing: (Range | undefined)[] = [];
     for (let at = 0; at < results.length; at += stride) {
       if (results[at + ResultWord.status] !== InternalStatus.crossing_opened) continue;
-      // The results may wait for hours, and must not keep the whole entry's results in memory.
+      // Copy the results: they may wait for hours, and must not keep the whole entry's results in
+      // memory.
       partial ??= { words: results.slice(), stride, done, missing: 0, awaitsNews: wantsPartial };
       partial.missing += 1;
       const unit = results[at + ResultWord.unit]!;
@@ -74,7 +92,10 @@ export class AwaitedCrossings {
     else if (partial.missing * stride < results.length) this.#noteNews(partial);
   }
 
-  /** Call this after each entry. */
+  /**
+   * Sends the partial results that have changed to the proposers that want them. Call it after each
+   * applied entry.
+   */
   reportPartial(): void {
     for (const partial of this.#toReport.splice(0)) {
       partial.awaitsNews = true;
@@ -88,8 +109,9 @@ export class AwaitedCrossings {
   }
 
   /**
-   * A crossing has its outcome: the result of its Complete is at `at`. `far` is the far unit's result
-   * if that tells more. Nobody waits here for a crossing that an earlier leader opened.
+   * Records the final result of a cross-unit transfer, which is at word `at`, and answers its
+   * sub-batch if it was the last. `far` is the deciding unit's result if that adds balances or a
+   * guess, or null. A transfer that no proposer waits for, as after a change of leader, is ignored.
    */
   complete(results: Uint32Array, at: number, stride: number, far: Uint32Array | null): void {
     const ranges = this.#byUnit[results[at + ResultWord.unit]!];
@@ -109,7 +131,10 @@ export class AwaitedCrossings {
     }
   }
 
-  /** Forgets all, and returns those who have had no answer. */
+  /**
+   * Forgets all waiting sub-batches, and returns the callbacks of those that have not been
+   * answered.
+   */
   takeAll(): ProposalDone[] {
     const partials = this.#byUnit.flatMap((ranges) => ranges?.all.map((one) => one.partial) ?? []);
     this.#byUnit = [];
@@ -123,7 +148,10 @@ export class AwaitedCrossings {
     return range;
   }
 
-  /** A list is rebuilt once half of it may be answered, so each range costs a constant time. */
+  /**
+   * Counts an answered sub-batch, and rebuilds a list once half of it may be answered, for
+   * amortized constant time.
+   */
   #removeAnswered(): void {
     for (const ranges of this.#byUnit) {
       if (ranges === undefined) continue;
@@ -140,7 +168,7 @@ function isLastUpTo(all: readonly Range[], i: number, sequence: number): boolean
   return i === all.length - 1 || all[i + 1]!.first > sequence;
 }
 
-/** Counts the ranges that begin at or before the sequence. */
+/** Returns the number of ranges that begin at or before `sequence`, by binary search. */
 function countUpTo(all: readonly Range[], sequence: number): number {
   let from = 0;
   for (let end = all.length; from < end; ) {

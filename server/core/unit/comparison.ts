@@ -6,13 +6,19 @@ export interface ComparisonOptions {
   readonly unit: number;
   readonly self: ServerId;
   voters(): readonly ServerId[];
-  /** False for a peer that is silent, or of a release that does not compare. */
+  /**
+   * Whether the peer can be asked for its fingerprint. False if it is silent, or runs a release
+   * that does not compare.
+   */
   answers(peer: ServerId): boolean;
   isCorrupt(): boolean;
   send(to: ServerId, message: SnapshotMessage): void;
-  /** After this entry, a majority of the voters have one fingerprint and this replica has another. */
+  /**
+   * Called when a majority of the voters agree on a state fingerprint after entry `index`, and this
+   * replica has a different one.
+   */
   outvoted(index: number): void;
-  /** After this entry, all voters have the fingerprint of this replica. */
+  /** Called when all voters have this replica's state fingerprint after entry `index`. */
   confirmed(index: number): void;
 }
 
@@ -22,18 +28,25 @@ interface Round {
   readonly fingerprints: Map<ServerId, number>;
 }
 
-/** A question has this fingerprint, and so has the answer of a replica whose books are corrupt. */
+/**
+ * Placeholder for a fingerprint, in a request and in the response of a replica whose books are
+ * corrupt.
+ */
 const NONE = -1;
 const BODY_BYTES = 16;
 
 /**
- * Compares one replica with the unit's voters. It asks them for their `Machine.fingerprint` after an
- * entry that it has just applied. All answers are about that one entry, so they show who agrees with
- * whom. Nothing is sent while the unit is idle and all have answered.
+ * Detects a replica whose state has diverged, by asking the unit's voters for their
+ * `Machine.fingerprint` after an entry that this replica has just applied. All responses concern
+ * that one entry, so they show who agrees with whom. Nothing is sent while the unit is idle and all
+ * have responded.
  */
 export class ReplicaComparison {
   readonly #options: ComparisonOptions;
-  /** This ring has the newest fingerprints of the entries from `#first` to `#last`. */
+  /**
+   * A ring buffer of the fingerprints after the newest entries, between the indexes `#first` and
+   * `#last`.
+   */
   readonly #recent = new Float64Array(COMPARE_ENTRIES);
   #first = 0;
   #last = 0;
@@ -45,12 +58,12 @@ export class ReplicaComparison {
     this.#options = options;
   }
 
-  /** True if the peer's running process has last answered with this replica's fingerprint. */
+  /** Whether the last response of the peer's current process matched this replica's fingerprint. */
   agreesWith(peer: ServerId): boolean {
     return this.#agreeing.has(peer);
   }
 
-  /** A machine was loaded from books. */
+  /** Restarts the comparison after the state machine was loaded from its books at `index`. */
   loaded(index: number, fingerprint: number): void {
     this.#first = index;
     this.#round = null;
@@ -63,7 +76,10 @@ export class ReplicaComparison {
     this.#recent[index % COMPARE_ENTRIES] = fingerprint;
   }
 
-  /** The peer's next process must agree anew, and may know no entry as old as that of this round. */
+  /**
+   * Forgets a peer whose process has ended, and abandons the round. The next process must agree
+   * again, and may not know an entry as old as the round's.
+   */
   forget(peer: ServerId): void {
     this.#agreeing.delete(peer);
     this.#round = null;
@@ -96,7 +112,10 @@ export class ReplicaComparison {
     else if (index === this.#round?.index) this.#judge(this.#round!, from, fingerprint!);
   }
 
-  /** A replica that lacks the entry says nothing, and is asked again. */
+  /**
+   * Responds to a peer's request for the fingerprint after an entry. If this replica does not have
+   * it, it stays silent, and the peer asks again.
+   */
   #answer(to: ServerId, index: number): void {
     const isKnown =
       index >= this.#first && index <= this.#last && this.#last - index < COMPARE_ENTRIES;
@@ -114,7 +133,7 @@ export class ReplicaComparison {
       if (alike === voters.length) this.#options.confirmed(index);
     } else {
       this.#agreeing.delete(from);
-      // One against one does not tell who is wrong, even if the other is the only voter.
+      // One against one does not show who is wrong, even if the other replica is the only voter.
       if (alike > 1 && 2 * alike > voters.length) this.#options.outvoted(index);
     }
   }

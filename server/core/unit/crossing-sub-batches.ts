@@ -26,7 +26,10 @@ import { CREATED, InternalStatus } from '../../../ledger/status.ts';
 import { copy } from '../../../ledger/u128.ts';
 import { copyRecord, writeSafeU64 } from '../../../ledger/words.ts';
 
-/** Makes the sub-batch that asks the far unit to decide these crossings, which must be open. */
+/**
+ * Returns the Decide sub-batch that asks the deciding (far) unit to book or refuse these cross-unit
+ * transfers, which must be open.
+ */
 export function decideOf(
   machine: Machine,
   farUnit: number,
@@ -64,8 +67,9 @@ export function decideOf(
 }
 
 /**
- * Makes the sub-batch that completes those crossings which the far unit has decided, or returns null
- * if there are none. `results` are its answer to the Decide of these sequences.
+ * Returns the Complete sub-batch that records, in this unit, the far unit's decisions on cross-unit
+ * transfers. `results` are that unit's response to the Decide of these sequences. Returns null if
+ * it decided none.
  */
 export function completeOf(
   farUnit: number,
@@ -83,7 +87,8 @@ export function completeOf(
     const status = results[at + ResultWord.status]!;
     if (!isDecision(status)) continue;
     const to = SUB_BATCH_HEADER_WORDS + item * COMPLETE_ITEM_WORDS;
-    // The result has another sequence if a chain went on: that of the far unit's own crossing.
+    // The result's own sequence can't be used: if a chain went on to a further unit, it is that of
+    // the far unit's crossing.
     writeSafeU64(all, to, sequences[i]!);
     all[to + 2] = status;
     all[to + COMPLETE_EPOCH_WORD] = results[at + ResultWord.epoch]!;
@@ -96,12 +101,19 @@ export function completeOf(
   return withHeader(all, amounts, SubBatchKind.complete, flags, count, farUnit);
 }
 
-/** A crossing that the far unit has forgotten was completed here before. */
+/**
+ * Whether the deciding unit's status is a decision that has yet to be completed here.
+ * `decision_forgotten` means that it was completed before, and `in_flight` that there is no
+ * decision yet.
+ */
 function isDecision(status: number): boolean {
   return status !== InternalStatus.decision_forgotten && status !== InternalStatus.in_flight;
 }
 
-/** The words from `amounts` on belong to the sub-batch only if its flags say so. */
+/**
+ * Writes the sub-batch header into `all`, and returns the sub-batch. The words from offset
+ * `amounts` on are cut off unless `flags` has SubBatchFlag.amounts.
+ */
 function withHeader(
   all: Uint32Array,
   amounts: number,

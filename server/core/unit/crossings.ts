@@ -26,52 +26,68 @@ import type { Proposals } from './proposals.ts';
 const CODE_AND_FLAGS = OpenRowWord.record + TransferWord.codeAndFlags;
 const LINKED = TransferFlag.linked << 16;
 
-/** The home leader has a channel to each far unit, and another one for chains. */
+/**
+ * The leader's outgoing queue of cross-unit transfers for one deciding (far) unit. Each far unit
+ * has two: one for single transfers, and one for chains.
+ */
 interface Channel {
   readonly farUnit: number;
   readonly isChains: boolean;
-  /** The highest sequence that was queued so far: a repeated question must not queue it again. */
+  /**
+   * The highest sequence number queued so far. It keeps a repeated Decide from queueing a chain
+   * twice.
+   */
   openedThrough: number;
   /**
-   * Unsent sequences, grouped into the sub-batches that they will travel in. Each chain goes
-   * alone, for it may wait for further units, and nobody else with it.
+   * Unsent sequence numbers, grouped by sub-batch. Each chain gets its own sub-batch, because it
+   * may wait for further units and must not delay others.
    */
   readonly toSend: number[][];
-  /** The last of them is linked to the next member of its chain. */
+  /** Whether the last queued transfer is linked, so that the next one belongs to the same chain. */
   isLinked: boolean;
-  /** Decide sub-batches that are sent and unanswered. */
+  /** The Decide sub-batches that were sent and have no response yet. */
   readonly sent: Set<SentRequest>;
 }
 
 /**
- * The home unit's leader drives its open crossings: once one is opened here, the far unit is
- * asked to decide, and then it is completed here. All that this knows is in the machine's state
- * too, so a successor starts from the open crossings. No time-out decides anything: the far unit is
- * asked until it has answered. A chain may wait there until further units have answered, but never
- * in a circle, for its route has no unit twice.
+ * Drives the cross-unit transfers (crossings) that this unit's leader has opened, in a form of
+ * two-phase commit: it asks the other (far) unit to decide each one, and then completes it in this
+ * unit's log. All open crossings are in the replicated state, so a new leader resumes them. No
+ * timeout decides anything: the far unit is asked until it responds. A chain may wait there for
+ * further units, but can't deadlock, because its route has no unit twice.
  */
 export class Crossings {
   readonly #unit: number;
   readonly #state: { readonly machine: Machine };
   readonly #proposals: Proposals;
   readonly #router: Router;
-  /** Channels ascend by the far unit. */
+  /** The outgoing queues, ordered by the unit that they lead to. */
   #channels: Channel[] = [];
   /**
-   * These results of decisions, which are yet to be completed, tell the client more than the log
-   * does: the credit account's balances, or a chain's next guess. The key is far unit and sequence.
+   * Results from deciding units that hold more for the client than the Complete entry will: the
+   * credit account's balances, or a chain's next guessed amount. Keyed by unit and sequence, and
+   * kept until that entry is applied.
    */
   #farResults = new Map<string, Uint32Array>();
   #driving = false;
-  /** This process has found the unit under older rules, and owes `#remind` its next leadership. */
+  /**
+   * Whether `#remind` must run when this server next leads, because the process found the unit
+   * under rules older than RuleVersion.reminders.
+   */
   #mustRemind: boolean;
   #toRemind: [farUnit: number, lastSequence: number][] = [];
-  /** The far unit itself waits for an answer of ours before it can decide these. */
+  /**
+   * Cross-unit transfers to send again later, because the deciding unit must first get a response
+   * from this unit.
+   */
   #askAgain: [farUnit: number, sequence: number][] = [];
   #askAgainMs = 0;
   readonly #onDecided: () => void;
 
-  /** `onDecided` says that the unit has something to propose, or to send. */
+  /**
+   * `onDecided` is called after each response from a deciding unit, because there may now be
+   * something to propose or send.
+   */
   constructor(
     unit: number,
     state: { readonly machine: Machine },
@@ -88,7 +104,7 @@ export class Crossings {
     this.#mustRemind = initialised && ruleVersion < RuleVersion.reminders;
   }
 
-  /** This server leads the unit now, and drives on whatever is open. */
+  /** Queues all open cross-unit transfers. Call it when this server becomes the unit's leader. */
   start(): void {
     invariant(this.#channels.length === 0, 'channels of an earlier leadership are left');
     this.#driving = true;
@@ -113,8 +129,9 @@ export class Crossings {
   }
 
   /**
-   * Must be called every step. What the far unit waits for may be hours away, and each question is
-   * an entry in its log.
+   * Requeues the cross-unit transfers that could not be decided yet, at most every
+   * IN_FLIGHT_MS_MAX, because the wait may last hours and each attempt costs a log entry. Call it
+   * on every server step.
    */
   tick(nowMs: number): void {
     if (this.#askAgain.length === 0 || nowMs < this.#askAgainMs) return;
@@ -128,7 +145,10 @@ export class Crossings {
     return this.#askAgain.length > 0;
   }
 
-  /** Looks through an applied entry's results for crossings that it opened or completed. */
+  /**
+   * Scans an applied entry's results: queues the cross-unit transfers that it opened, and reports
+   * those that it completed.
+   */
   applied(results: Results): void {
     if (!this.#driving) return;
     for (const { kind, offset, count, stride } of results.subBatches) {
@@ -142,9 +162,10 @@ export class Crossings {
   }
 
   /**
-   * Sends each far unit a Decide without crossings, which tells it what to forget. Before these rules
-   * a restore left gaps among the decisions, and on an idle channel they kept a promotion from
-   * finding its cut. A gap may lie behind an open crossing, so that must be complete first.
+   * Sends each other unit an empty Decide, which tells it which decisions it may forget. Under
+   * older rules a restore left gaps among the remembered decisions, and between idle units those
+   * kept a disaster promotion from finding a consistent cut. A gap may follow an open crossing, so
+   * that must be complete first.
    */
   #remind(): void {
     const { ruleVersion, channels } = this.#state.machine;
@@ -160,14 +181,17 @@ export class Crossings {
     return this.#channels.some(maySend);
   }
 
-  /** Sends what has come together, in whole sub-batches. */
+  /** Sends the queued Decide sub-batches, as far as the limit on those in flight allows. */
   flush(): void {
     for (const channel of this.#channels) {
       while (maySend(channel)) this.#send(channel, channel.toSend.shift()!);
     }
   }
 
-  /** Besides decisions and completions only an event that has opened a crossing names a unit. */
+  /**
+   * Queues the cross-unit transfer that the result at `at` has opened, if any. Outside of Decide
+   * and Complete, only such a result names a unit.
+   */
   #opened(words: Uint32Array, at: number): void {
     const farUnit = words[at + ResultWord.unit]!;
     if (farUnit === 0 || (words[at + ResultWord.flags]! & ResultFlag.amount) !== 0) return;
@@ -175,8 +199,8 @@ export class Crossings {
   }
 
   /**
-   * A chain that another unit has asked for goes on to the next one. If the asking unit repeats
-   * itself the result is the same, and the chain is sent already.
+   * Queues a chain that another unit has sent here and that continues to a further unit. A repeated
+   * Decide has the same result, and the chain is not queued again.
    */
   #askedOn(words: Uint32Array, at: number): void {
     if (words[at + ResultWord.status] !== InternalStatus.crossing_opened) return;
@@ -212,7 +236,10 @@ export class Crossings {
     channel.openedThrough = Math.max(channel.openedThrough, sequence);
   }
 
-  /** A post or void by itself is decided by the next unit at once, so it need not travel alone. */
+  /**
+   * Whether the open row is a post or void outside any longer chain. The next unit decides it at
+   * once, so it may share a sub-batch with single transfers.
+   */
   #isLoneResolution(rows: Uint32Array, row: number): boolean {
     const isChain = kindOf(rows, row) === CrossingKind.chain;
     const isLast = isChain && (rows[row + CODE_AND_FLAGS]! & LINKED) === 0;
@@ -236,7 +263,7 @@ export class Crossings {
     invariant(this.#driving, 'a replica that does not lead sends a Decide');
     const { farUnit } = channel;
     const { machine } = this.#state;
-    // An entry of an earlier leader may have completed some meanwhile.
+    // An earlier leader's entry may have completed some of them meanwhile.
     const sequences = queued.filter((sequence) => machine.findOpen(farUnit, sequence) >= 0);
     if (sequences.length === 0 && queued.length > 0) return;
     const words = decideOf(machine, farUnit, sequences);
@@ -251,7 +278,10 @@ export class Crossings {
     channel.sent.add(sent);
   }
 
-  /** The far unit's answers go into our own log. */
+  /**
+   * Handles the response to a Decide: proposes the decisions to this unit's log as a Complete, and
+   * schedules undecided transfers for another attempt.
+   */
   #decided(farUnit: number, sequences: readonly number[], results: Uint32Array): void {
     invariant(this.#driving, 'a Decide is answered after it was cancelled');
     const stride = results.length / sequences.length;
@@ -268,13 +298,16 @@ export class Crossings {
     const complete = completeOf(farUnit, sequences, results);
     if (complete === null) return;
     this.#proposals.add(complete, () => {
-      // The crossing is complete, or leadership was lost and the next leader drives on. Nobody
-      // waits for this one.
+      // Nothing to do: the crossings are complete, or leadership was lost and the next leader
+      // resumes them.
     });
   }
 }
 
-/** There is no limit for chains: any that may go on would wait for those that may not. */
+/**
+ * Whether the queue has a Decide that may be sent now. Chains have no limit in flight, because
+ * chains that could proceed would otherwise wait behind blocked ones.
+ */
 function maySend({ toSend, sent, isChains }: Channel): boolean {
   return toSend.length > 0 && (isChains || sent.size < DECIDES_IN_FLIGHT_MAX);
 }

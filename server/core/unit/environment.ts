@@ -4,22 +4,28 @@ import type { Books } from '../books/books.ts';
 import type { Clock } from '../clock.ts';
 import type { LogLine } from '../log-line.ts';
 
-/** A unit's replica gets these things from outside of the core. */
+/**
+ * The clock, storage and callbacks that a unit's replica gets from outside the deterministic core.
+ */
 export interface UnitEnvironment {
   readonly clock: Clock;
   readonly log: LogLine;
-  /** Makes empty books if there are none. */
+  /** Opens the unit's SQLite books, and creates empty ones if there are none. */
   openBooks(unit: number): Books;
-  /** Work has come in by itself, through the gateway or from the disk: call `turn` before long. */
+  /**
+   * Asks the host to run an event-loop iteration of the server soon, because work has arrived from
+   * the gateway or the disk.
+   */
   wake(): void;
   /**
-   * A unit has applied an entry with these results, or null if the entry was no command. The
-   * simulator's checkers watch all replicas in this way. The results are valid only until this
-   * returns.
+   * Observes each applied entry, for the simulator's checkers. `results` is null if the entry is no
+   * command, and is valid only during the call.
    */
   applied?(unit: number, entry: Entry, results: Results | null): void;
-  /** An entry that this server has proposed as a leader is applied, so long after. */
+  /** Reports the time from proposing to applying an entry that this server proposed as leader. */
   committed?(tookMs: number): void;
-  /** An invariant is broken or a disk has failed: the process must end at once and say why. */
+  /**
+   * Ends the process at once with this error, because an invariant is broken or a disk has failed.
+   */
   fatal(error: Error): void;
 }

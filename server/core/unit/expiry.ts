@@ -4,9 +4,9 @@ import { EXPIRE_ITEMS_MAX } from '../limits.ts';
 import type { Proposals } from './proposals.ts';
 
 /**
- * The leader's part in expiry: when the earliest deadline has come it proposes an entry that lists
- * what is due, one such entry at a time. Apply decides what expires. All state is in the machine,
- * so a new leader goes on by itself.
+ * Makes pending transfers expire, on the leader: when the earliest deadline has passed, it proposes
+ * a list of what is due, one proposal at a time. The state machine decides what really expires, and
+ * holds all state, so a new leader simply continues.
  */
 export class Expiry {
   readonly #state: { readonly machine: Machine };
@@ -18,7 +18,10 @@ export class Expiry {
     this.#proposals = proposals;
   }
 
-  /** `now` gives a time in ns that is no later than the timestamp of the next entry. */
+  /**
+   * Whether an expiry should be proposed now. `now` returns a time in ns that is no later than the
+   * next entry's timestamp.
+   */
   isDue(now: () => bigint): boolean {
     if (this.#underWay) return false;
     const deadline = this.#state.machine.nextDeadline;
@@ -30,7 +33,7 @@ export class Expiry {
     const now = nowOf();
     this.#underWay = true;
     const items = this.#state.machine.dueTimeouts(now, EXPIRE_ITEMS_MAX);
-    // This is also called if leadership is lost, when the entry may or may not be in the log.
+    // Also called if leadership is lost, when the entry may or may not be in the log.
     this.#proposals.add(expireSubBatch(items), () => {
       this.#underWay = false;
     });

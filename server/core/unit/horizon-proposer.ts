@@ -5,8 +5,9 @@ import { type ClusterHorizon, horizonOfUnit } from '../registry/horizon.ts';
 import type { Proposals } from './proposals.ts';
 
 /**
- * The leader's part in archiving: it proposes the unit's part of the registry's horizon until the
- * unit has adopted it. All state is in the registry and the machine, so a new leader goes on by itself.
+ * Makes a unit adopt the cluster's archive horizon: the leader proposes the unit's part of it until
+ * it is applied. All state is in the cluster registry and the state machine, so a new leader simply
+ * continues.
  */
 export class HorizonProposer {
   readonly #unit: number;

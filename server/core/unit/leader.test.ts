@@ -57,6 +57,6 @@ it.each([
   ['the newest that all know', RuleVersion.common, RuleVersion.last, [RuleVersion.last]],
   ['nothing while a server is older', CLUSTER_VERSION_MIN, CLUSTER_VERSION_MIN, []],
   ['nothing older than it has', RuleVersion.last, CLUSTER_VERSION_MIN, []],
-])('the rules of an idle unit go over to %s', (_, before, current, after) => {
+])('an idle unit upgrades its rules to %s', (_, before, current, after) => {
   expect(proposedRules(before, current)).toEqual(after);
 });

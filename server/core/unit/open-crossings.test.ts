@@ -99,7 +99,7 @@ describe('open crossings', () => {
     expect(openSummary(home.plain, nowNs)).toEqual({ count: 0, ageNs: 0n });
   });
 
-  it('that tell of an expiry are as old as that, not as what has expired', () => {
+  it('that carry an expiry are as old as the expiry, not as the expired transfer', () => {
     const home = new UnitUnderTest(HOME, 0, { firstTimestamp: START_NS });
     home.initialise();
     const [debit, credit] = [accountIn(HOME, 0), accountIn(2, 0)];
@@ -115,7 +115,7 @@ describe('open crossings', () => {
     expect(openSummary(home.plain, later)).toEqual({ count: 1, ageNs: 3n * SECOND_NS });
   });
 
-  it('that post all of a pending transfer, in a chain, are of what was reserved', () => {
+  it('that post all of a pending transfer, in a chain, show the reserved amount', () => {
     const home = unitWith();
     const [debit, credit, far] = [accountIn(HOME, 0), accountIn(HOME, 1), accountIn(2, 0)];
     home.apply({ kind: 'accounts', events: [accountOf({ id: credit })], balances: false });
@@ -133,7 +133,7 @@ describe('open crossings', () => {
     expect(amounts).toEqual([7, 5]);
   });
 
-  it('are not asked for without a limit', () => {
+  it("can't be requested without a limit", () => {
     expect(crossingsQueryProblem(query(0n, 1))).toBeNull();
     expect(crossingsQueryProblem(query(0n, 0))).toContain('limit is 0');
     expect(crossingsQueryProblem(query(0n, 8_191))).toContain('limit is 8191');

@@ -17,25 +17,32 @@ import { concat, putU64, u64At } from '../words.ts';
 const POSTS = TransferFlag.postPendingTransfer << 16;
 
 /**
- * A query tells how long crossings must have been open at least (u64, ns), how many are wanted at
- * most, and a zero word.
+ * Size of a query for unfinished cross-unit transfers (crossings): their minimum age (u64, ns), the
+ * maximum number of rows, and a zero word.
  */
 export const CROSSINGS_QUERY_WORDS = 4;
 export const CrossingsQueryWord = { minAgeNs: 0, limit: 2 } as const;
 
-/** The answer has a row for each crossing. */
+/**
+ * Size of one row in the list of unfinished cross-unit transfers (crossings). `CrossingWord` has
+ * its fields.
+ */
 export const CROSSING_WORDS = RECORD_WORDS + 8;
 export const CrossingWord = {
   record: 0,
   homeUnit: RECORD_WORDS,
   farUnit: RECORD_WORDS + 1,
-  /** This is 1 once the leader has the far unit's decision, which has yet to be completed. */
+  /**
+   * 1 if the leader has the deciding unit's response but has not applied it yet, and otherwise 0.
+   */
   isDecided: RECORD_WORDS + 2,
-  /** The age is a u64, in ns. */
+  /** Time since the transfer was opened: a u64, in ns. */
   age: RECORD_WORDS + 4,
 } as const;
 
-/** Tells why a peer's query must not be taken, or returns null. */
+/**
+ * Returns why a peer's query for open cross-unit transfers is malformed, or null if it is valid.
+ */
 export function crossingsQueryProblem(query: Uint32Array): string | null {
   if (query.length !== CROSSINGS_QUERY_WORDS) return 'no query of crossings';
   const limit = query[CrossingsQueryWord.limit]!;
@@ -45,8 +52,8 @@ export function crossingsQueryProblem(query: Uint32Array): string | null {
 type Crossings = Pick<Machine, 'unit' | 'openCrossingCount' | 'openCrossings'>;
 
 /**
- * Tells how many crossings of the unit are open, and how old the oldest is in ns; its age is 0 if
- * there is none.
+ * Returns the number of the unit's unfinished cross-unit transfers, and the age of the oldest in ns
+ * (0 if there is none).
  */
 export function openSummary(machine: Crossings, nowNs: bigint): { count: number; ageNs: bigint } {
   const first = machine.openCrossings(1);
@@ -59,8 +66,8 @@ export function openSummary(machine: Crossings, nowNs: bigint): { count: number;
 }
 
 /**
- * Lists the unit's open crossings, oldest first. `completes` are its leader's complete sub-batches
- * that are not applied yet.
+ * Lists the unit's unfinished cross-unit transfers (crossings), oldest first. `completes` are the
+ * leader's unapplied Complete sub-batches, which show which of them are already decided.
  */
 export function listOpenCrossings(
   machine: Crossings,
@@ -70,7 +77,7 @@ export function listOpenCrossings(
 ): Uint32Array {
   const minAgeNs = u64At(query, CrossingsQueryWord.minAgeNs);
   const limit = query[CrossingsQueryWord.limit]!;
-  // Crossings to one far unit are in order of age.
+  // The crossings to each other unit are in order of age, so `limit` from each is enough.
   const open = machine.openCrossings(limit);
   const found: { readonly at: number; readonly ageNs: bigint }[] = [];
   for (let at = 0; at < open.length; at += OPEN_ROW_WORDS) {
@@ -96,15 +103,18 @@ export function listOpenCrossings(
 }
 
 /**
- * The record is a post or void in a chain that is to take all that was reserved, and doesn't say
- * how much that is.
+ * Whether the record is a post or void of the whole pending amount, and so does not state that
+ * amount itself.
  */
 function takesAll(record: Uint32Array): boolean {
   const isPost = (record[TransferWord.codeAndFlags]! & POSTS) !== 0;
   return resolves(record) && (isPost ? isMax : isZero)(record, TransferWord.amount);
 }
 
-/** The age counts since the unit opened the crossing, which may be ahead of the clock. */
+/**
+ * Returns the time in ns since the unit opened the cross-unit transfer, or 0 if its timestamp is
+ * ahead of the clock.
+ */
 function ageOf(rows: Uint32Array, at: number, nowNs: bigint): bigint {
   const openedNs = u64At(rows, at + OpenRowWord.openedAt);
   return nowNs > openedNs ? nowNs - openedNs : 0n;

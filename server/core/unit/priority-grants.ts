@@ -9,18 +9,19 @@ const NS_PER_MS = 1_000_000;
 const STALLED_NS = BigInt(TURNS_STALLED_MS * NS_PER_MS);
 
 interface Given {
+  /** The request's ticket (its age), possibly with the bit EXCLUSIVE. */
   readonly turn: number;
-  /** The turn lapses at this time (ns), unless its request asks again. */
+  /** Time (ns) at which the priority lapses, unless its request claims it again. */
   readonly untilNs: bigint;
 }
 
 /**
- * The leader's part in turns (ledger/state/priorities.ts): it remembers who has had to wait for which
- * account, and says so in each entry. A new leader begins with none, and hears of them again when the
- * requests are repeated.
+ * Prevents starvation on contended accounts: the leader remembers which request has waited longest
+ * for each account, and grants it priority in every log entry (ledger/state/priorities.ts). A new
+ * leader starts with no grants, and learns them again when the requests retry.
  */
 export class PriorityGrants {
-  /** Turns by account handle. */
+  /** The priorities in force, by account handle. */
   readonly #given = new Map<number, Given>();
   readonly #stalled = new StalledAccounts();
 
@@ -29,7 +30,10 @@ export class PriorityGrants {
     this.#stalled.clear();
   }
 
-  /** Call this after each entry. */
+  /**
+   * Updates the grants from the last applied entry: drops those whose request got through, and
+   * gives each claimed account to its oldest claimant.
+   */
   applied({ priorities: { served, claims }, lastTimestamp }: Machine): void {
     for (const account of served) this.#given.delete(account);
     for (const [account, turn] of claims) {
@@ -46,7 +50,10 @@ export class PriorityGrants {
     }
   }
 
-  /** Returns what the entry of that timestamp begins with; null: nobody has a turn. */
+  /**
+   * Returns the sub-batch of account priorities that begins the entry with timestamp `nowNs`, or
+   * null if none is in force. Drops lapsed grants.
+   */
   subBatch(machine: Machine, nowNs: bigint): Uint32Array | null {
     if (this.#given.size === 0 && this.#stalled.isEmpty) return null;
     this.#stalled.update(machine, nowNs);
@@ -61,11 +68,17 @@ export class PriorityGrants {
 
 interface Stall {
   readonly handles: Set<number>;
-  /** The crossings are looked at from this sequence on, since there may be very many. */
+  /**
+   * Sequence number of the next cross-unit transfer to examine. There may be very many, so each is
+   * examined only once.
+   */
   next: number;
 }
 
-/** The accounts of crossings that were open for too long. They stay until their far unit has no such crossing left. */
+/**
+ * The accounts with a cross-unit transfer that has been open for too long, on which no priority is
+ * granted. An account stays in the set until the other unit has no such transfer left.
+ */
 class StalledAccounts {
   #byFarUnit = new Map<number, Stall>();
 

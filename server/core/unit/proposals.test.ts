@@ -16,7 +16,7 @@ import { Proposals } from './proposals.ts';
 
 const FAR_UNIT = 2;
 
-/** The mark tells sub-batches of one kind apart. */
+/** Returns a sub-batch whose body is `mark`, which distinguishes sub-batches of one kind. */
 function subBatch(kind: number, mark = 0): Uint32Array {
   const words = new Uint32Array(SUB_BATCH_HEADER_WORDS + 1);
   words[SubBatchWord.kindAndFlags] = kind;
@@ -62,7 +62,7 @@ it('gives each crossing its own outcome, in whatever order they end', () => {
   expect([unanswered, crossings.takeAll()]).toEqual([0, []]);
 });
 
-it('goes on with what has begun between units before it begins anything', () => {
+it('takes the steps of crossings before any new request', () => {
   const { createTransfers, decide, complete } = SubBatchKind;
   const proposals = new Proposals();
   const kinds = [createTransfers, decide, createTransfers, complete, decide];
@@ -76,7 +76,7 @@ it('goes on with what has begun between units before it begins anything', () => 
   expect([proposals.waiting, proposals.waitingBytes]).toEqual([false, 0]);
 });
 
-it('begins nothing that nobody waits for any more', () => {
+it('drops queued proposals that were cancelled', () => {
   const proposals = new Proposals();
   const asked = [false, true, false].map((isCancelled) => ({ isCancelled }));
   asked.forEach((one, mark) => {
@@ -87,7 +87,7 @@ it('begins nothing that nobody waits for any more', () => {
   expect(proposals.waitingBytes).toBe(0);
 });
 
-it('gives back what others have asked for and has not begun, and goes on with what is on its way', () => {
+it('refuses queued requests, and keeps its own proposals and the steps of crossings', () => {
   const proposals = new Proposals();
   const outcomes: number[] = [];
   const done = (outcome: number) => outcomes.push(outcome);
@@ -150,7 +150,7 @@ it('answers everybody who has asked for the same chain', () => {
   expect(outcomes).toEqual([[ReplyOutcome.done], [ReplyOutcome.done]]);
 });
 
-it('tells everybody who has asked for the same chain when leadership is lost', () => {
+it('notifies everybody who has asked for the same chain when leadership is lost', () => {
   const { proposals, outcomes } = askedTwice();
   proposals.fail();
   expect(outcomes).toEqual([[ReplyOutcome.unknown], [ReplyOutcome.unknown]]);

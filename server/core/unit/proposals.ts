@@ -12,11 +12,11 @@ import { ReplyOutcome } from '../peers/messages.ts';
 import { AwaitedCrossings, NO_RESULTS, type ProposalDone } from './awaited-crossings.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
-/** A sub-batch on its way through the unit's log. */
+/** A sub-batch that is to be appended to the unit's log, with the callback for its outcome. */
 interface Proposal {
   readonly words: Uint32Array;
   readonly done: ProposalDone;
-  /** The leader's own proposals have null here. */
+  /** The request that submitted it, or null for the leader's own proposals. */
   readonly request: UnansweredRequest | null;
 }
 
@@ -28,13 +28,14 @@ interface ProposedEntry {
 }
 
 /**
- * Holds all that a leader was asked to propose: what waits, what is in the log, and what waits for
- * crossings. All of it is lost with leadership, and everybody who waits is told.
+ * A leader's proposals in their three stages: queued, in the log but not applied, and applied but
+ * waiting for cross-unit transfers. They exist only in memory, and all fail when leadership is
+ * lost.
  */
 export class Proposals {
   /**
-   * The steps of crossings that have begun go before everything else; otherwise a crossing would
-   * wait for its turn three times.
+   * The high-priority queue, for the Decide and Complete steps of cross-unit transfers. Without it
+   * such a transfer would queue three times.
    */
   #continuing: Proposal[] = [];
   #waiting: Proposal[] = [];
@@ -50,12 +51,14 @@ export class Proposals {
     return this.#continuing.length > 0 || this.#waiting.length > 0;
   }
 
-  /** Counts the entries that were proposed and are not applied yet. */
+  /** Number of entries that are proposed and not yet applied. */
   get entriesInFlight(): number {
     return this.#entries.length;
   }
 
-  /** Sub-batches of this kind that wait, or are in the log and not applied yet. */
+  /**
+   * Returns the sub-batches of this SubBatchKind that are queued, or proposed and not yet applied.
+   */
   ofKind(kind: number): Uint32Array[] {
     return [
       ...this.#entries.flatMap(({ proposals }) => proposals),
@@ -75,8 +78,8 @@ export class Proposals {
   }
 
   /**
-   * Refuses what others have asked for and has not begun, so that they may find a leader that can
-   * do it.
+   * Refuses the queued requests with this outcome, so that their senders can find another leader.
+   * The leader's own proposals and the steps of cross-unit transfers stay.
    */
   refuse(outcome: number): void {
     const refused = this.#waiting.filter(({ request }) => request !== null);
@@ -87,7 +90,7 @@ export class Proposals {
     for (const { done } of refused) done(outcome, NO_RESULTS);
   }
 
-  /** Drops what has not begun and nobody waits for any more. */
+  /** Drops the queued proposals whose requests were cancelled. */
   dropCancelled(): void {
     const isWanted = ({ words, request }: Proposal) => {
       if (request?.isCancelled !== true) return true;
@@ -100,8 +103,8 @@ export class Proposals {
   }
 
   /**
-   * Takes the sub-batches of the next entry: at least one if any waits, and never more than an
-   * entry may hold.
+   * Dequeues the sub-batches for the next entry: as many as fit into ENTRY_BYTES_FULL, and at least
+   * one if any is queued.
    */
   take(): readonly Proposal[] {
     const taken: Proposal[] = [];
@@ -128,14 +131,13 @@ export class Proposals {
     invariant(isRight, 'the count of waiting bytes does not match the queues');
   }
 
-  /**
-   * The entry could not be proposed after all, so its sub-batches wait again, before all others.
-   */
+  /** Puts the sub-batches of an entry that Raft has refused back at the front of the queue. */
   putBack(proposals: readonly Proposal[]): void {
     this.#continuing.unshift(...proposals);
     for (const proposal of proposals) this.#waitingBytes += proposal.words.byteLength;
   }
 
+  /** Records that the sub-batches are now in the log, in the entry with this index and term. */
   proposed(index: number, term: number, proposals: readonly Proposal[], proposedMs = 0): void {
     invariant(index > (this.#entries.at(-1)?.index ?? 0), 'entries are proposed out of order');
     invariant(term >= (this.#entries.at(-1)?.term ?? 0), 'the term of proposed entries falls');
@@ -143,8 +145,9 @@ export class Proposals {
   }
 
   /**
-   * Call this for each applied entry. Results of the leader's own entries go to whoever waits, at
-   * once or when their crossings are complete. Gives the time at which such an entry was proposed.
+   * Handles an applied entry. If this leader proposed it, passes each proposer its results, at once
+   * or when its cross-unit transfers are complete, and returns the monotonic time of the proposal.
+   * Otherwise returns null.
    */
   applied(index: number, term: number, results: Results): number | null {
     const entry = this.#entries[0];
@@ -160,8 +163,8 @@ export class Proposals {
         `entry ${index}: ${entry.proposals.length} sub-batches proposed, ${results.subBatches.length} applied`,
       );
     }
-    // One copy serves the whole entry, because a copy for each proposal would cost more than its
-    // content.
+    // Copy the whole entry's results once, because a copy for each proposal would cost more than
+    // its content.
     const words = results.words.slice(0, endOf(results));
     invariant(words.length === endOf(results), 'an entry has fewer results than events');
     entry.proposals.forEach((proposal, i) => {
@@ -173,8 +176,8 @@ export class Proposals {
   }
 
   /**
-   * Call this when leadership is lost. What waits was not done; what is in the log, or an open
-   * crossing, may or may not be.
+   * Fails everything when leadership is lost. Queued proposals get `notLeader`, as they had no
+   * effect. Those in the log or waiting for cross-unit transfers get `unknown`.
    */
   fail(): void {
     const waiting = [...this.#continuing, ...this.#waiting];
@@ -192,7 +195,10 @@ export class Proposals {
   }
 }
 
-/** The sub-batches lie one after the other, so the last one's end is the end of all. */
+/**
+ * Returns the number of words that an entry's results use. They are contiguous, so that is the end
+ * of the last sub-batch.
+ */
 function endOf({ subBatches }: Results): number {
   const last = subBatches.at(-1);
   return last === undefined ? 0 : last.offset + last.count * last.stride;

@@ -80,7 +80,7 @@ describe('requestProblem', () => {
     expect(problem(99, new Uint8Array(0))).not.toBeNull();
   });
 
-  it('tells a step of a consistent read from what is none', () => {
+  it('distinguishes a valid step of a consistent read from a malformed one', () => {
     const step = (...words: number[]) =>
       problem(RequestKind.consistent, new Uint8Array(Uint32Array.from(words).buffer));
     const { check, mark, read } = ConsistentStep;

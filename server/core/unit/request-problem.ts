@@ -16,8 +16,9 @@ const ID_BYTES = 16;
 const KEY_BYTES = NOTE_KEY_WORDS * WORD_BYTES;
 
 /**
- * Says why a peer's request must not be taken, or null. A peer may be broken or of another release.
- * What it asks must not end this process, and nothing that apply can't read may get into the log.
+ * Returns why a peer's request is malformed, or null if it is valid. The peer may be broken or run
+ * another release. Its request must not crash this process, and nothing that the state machine
+ * can't read may enter the log.
  */
 export function requestProblem(unit: number, { kind, body }: RequestMessage): string | null {
   const bytes = body.byteLength;
@@ -74,7 +75,7 @@ function proposalProblem(unit: number, words: Uint32Array, isBundle: boolean): s
     const problem = subBatchProblem(subBatch);
     if (problem !== null) return problem;
     const kind = subBatch[SubBatchWord.kindAndFlags]! & 0xffff;
-    // Only the unit's own leader proposes the other kinds.
+    // Only the unit's own leader may propose the other kinds.
     const isAsked =
       kind === SubBatchKind.createAccounts ||
       kind === SubBatchKind.createTransfers ||

@@ -13,7 +13,10 @@ import {
 } from '../../../ledger/layout.ts';
 import { isLaterWord } from '../../../proto/bank/ids.ts';
 
-/** The results are views of `words`. Throws RangeError if a sub-batch doesn't fit. */
+/**
+ * Splits a message into its sub-batches, as views of `words`. Throws RangeError if one runs past
+ * the end.
+ */
 export function splitSubBatches(words: Uint32Array): Uint32Array[] {
   const subBatches: Uint32Array[] = [];
   let offset = 0;
@@ -27,20 +30,26 @@ export function splitSubBatches(words: Uint32Array): Uint32Array[] {
   return subBatches;
 }
 
-/** Makes a sub-batch that refuses new accounts. Any other comes back as it is. */
+/**
+ * Returns a copy of the sub-batch with the flag `memoryFull`, which makes the state machine refuse
+ * its new accounts. A sub-batch that can't add accounts is returned unchanged.
+ */
 export function refusingAccounts(subBatch: Uint32Array): Uint32Array {
   const word = subBatch[SubBatchWord.kindAndFlags]!;
   if (!mayAddAccounts(word & 0xffff, word >>> 16)) return subBatch;
   return subBatch.with(SubBatchWord.kindAndFlags, word | (SubBatchFlag.memoryFull << 16));
 }
 
-/** True if the sub-batch creates only accounts that running loans need. */
+/**
+ * Whether the sub-batch creates only accounts that running loans need, so that it may use the
+ * memory reserved for them.
+ */
 export function mayUseReserve(subBatch: Uint32Array): boolean {
   const kind = subBatch[SubBatchWord.kindAndFlags]! & 0xffff;
   const isLater = (at: number): boolean => isLaterWord(subBatch[at + AccountWord.id]!);
   for (let i = 0; i < subBatch[SubBatchWord.count]!; i += 1) {
     if (kind === SubBatchKind.decide) {
-      // A chain of accounts over several units reaches the others so.
+      // A cross-unit chain of accounts reaches its later units as a Decide.
       const at = SUB_BATCH_HEADER_WORDS + DECIDE_HEADER_WORDS + i * DECIDE_ITEM_WORDS;
       const isAccount = kindOfItem(subBatch, at) === CrossingKind.account;
       if (isAccount && !isLater(at + DecideItemWord.record)) return false;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { UnansweredRequests } from './unanswered-requests.ts';
 
-it('what is asked twice is here once, until it is answered', () => {
+it('a request that arrives twice is registered once, until it is answered', () => {
   const underWay = new UnansweredRequests();
   expect(underWay.begin(2, 7, 100)).toEqual({ isCancelled: false });
   expect(underWay.begin(2, 7, 100)).toBe(null);
@@ -11,7 +11,7 @@ it('what is asked twice is here once, until it is answered', () => {
   expect(underWay.begin(2, 7, 100)).not.toBe(null);
 });
 
-it('nobody waits for what was taken back, or was asked by a process that has ended', () => {
+it("a request counts as cancelled if it was withdrawn, or its sender's process has ended", () => {
   const underWay = new UnansweredRequests();
   const asked = [1, 2, 3].map((ref) => underWay.begin(2, 7, ref)!);
   const other = underWay.begin(3, 7, 1)!;

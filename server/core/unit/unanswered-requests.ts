@@ -1,29 +1,32 @@
 import type { ServerId } from '../../../consensus/types.ts';
 
-/** A leader has taken in this request and not answered it. */
+/** A request that a unit's leader has accepted and not yet answered. */
 export interface UnansweredRequest {
-  /** True if nobody waits for the answer any more, so that the request need not begin. */
+  /** Whether the sender has cancelled the request or has restarted, so that it need not begin. */
   isCancelled: boolean;
-  /** This is set if the sender wants partial results. It has the last ones, and is empty before. */
+  /**
+   * The partial results last sent, or an empty array before the first. Undefined if the sender
+   * wants none.
+   */
   partial?: Uint32Array;
 }
 
 interface Requester {
-  /** The epoch changes with each process of the server. */
+  /** Identifies the sending server's process. It changes with each restart. */
   readonly epoch: number;
-  /** The requests are found by their ref. */
+  /** The process's unanswered requests, by their request number (ref). */
   readonly requests: Map<number, UnansweredRequest>;
 }
 
 /**
- * The requests of other servers that a leader has yet to answer. A request that is repeated,
- * because it seemed lost or took long, is recognised by its ref. It is not done again, and the
- * first one's answer serves both.
+ * The requests that a unit's leader has yet to answer, for deduplication. A request that is resent,
+ * because it seemed lost or slow, is recognised by its sender and number (ref). It is not executed
+ * again, and the first one's response serves both.
  */
 export class UnansweredRequests {
   readonly #requesters = new Map<ServerId, Requester>();
 
-  /** The result is null if the request is here already. */
+  /** Registers a request. Returns null if it is a duplicate of one that is still unanswered. */
   begin(from: ServerId, epoch: number, ref: number): UnansweredRequest | null {
     let requester = this.#requesters.get(from);
     if (requester?.epoch !== epoch) {
@@ -42,7 +45,7 @@ export class UnansweredRequests {
     return requester?.epoch === epoch ? requester.requests.get(ref) : undefined;
   }
 
-  /** Call this when the request is answered. */
+  /** Removes a request once it is answered. */
   end(from: ServerId, epoch: number, ref: number): void {
     const requester = this.#requesters.get(from);
     if (requester?.epoch === epoch) requester.requests.delete(ref);
@@ -59,8 +62,8 @@ export class UnansweredRequests {
   }
 
   /**
-   * The server's process has ended. `epoch` is that of its new process, which may have sent
-   * requests already.
+   * Cancels all requests of a server whose process has ended. `epoch` identifies its new process,
+   * if known, whose requests are kept.
    */
   forget(from: ServerId, epoch: number | null = null): void {
     if (epoch !== null && this.#requesters.get(from)?.epoch === epoch) return;

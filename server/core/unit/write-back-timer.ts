@@ -6,17 +6,20 @@ import {
   WRITE_BACK_STEADY_BYTES,
 } from '../limits.ts';
 
-/** Decides when the books of a unit get their next commit. */
+/**
+ * Decides when a unit's dirty state is next written back to its SQLite books. A busy unit waits
+ * longer, because large write batches cost less per transfer.
+ */
 export class WriteBackTimer {
   readonly #delayMs: number;
   #dueMs = 0;
   #delays = 0;
-  /** This much was unfolded when the commit was last put off. */
+  /** The number of dirty bytes when the write-back was last postponed. */
   #delayedBytes = 0;
 
   /**
-   * The seed is a u32. Each replica puts its commits off by a time of its own, or all units on all
-   * servers would write their books in the same moment, and no quorum would be quick meanwhile.
+   * `seed` is a random u32 that sets this replica's postponement (jitter). Without it all replicas
+   * would write their books at the same moment, and no quorum would respond quickly meanwhile.
    */
   constructor(seed: number) {
     this.#delayMs = WRITE_BACK_AGE_MS * (1 - seed / 2 ** 33);

@@ -54,7 +54,10 @@ export class ClusterWorld {
     return accountsCommand(this.#pool(random), 1 + random.below(6)).events;
   }
 
-  /** A unit folds, restarts from its books, seals, or gets an old message once more. */
+  /**
+   * Makes a unit write back, restart from its books, seal an epoch, or receive an old message
+   * again.
+   */
   disturb(random: Random): void {
     const unit = this.cluster.of(random.pick(UNITS));
     const what = random.below(8);

@@ -12,7 +12,7 @@ import type { Books } from '../../books/books.ts';
 import { hasAskedErasure, NOTE_KEY_WORDS, pageOfKeys, sequenceOfNote } from '../../books/notes.ts';
 import { concat, u64At } from '../../words.ts';
 
-/** Reads notes as books do that have got these folds. */
+/** Reads transfer notes as SQLite books would that have received these write batches. */
 export function notesIn(
   writeBatches: readonly WriteBatch[],
 ): Pick<Books, 'notesAt' | 'notesBetween' | 'notesWithReference' | 'erasuresAfter'> {
