@@ -2,27 +2,38 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
 import { posix } from 'node:path';
 
-/** What the operating system tells a process. `read` gives an empty text for a missing file. */
+/**
+ * The operating system's CPU information, injectable for tests. `read` returns '' for a missing
+ * file.
+ */
 export interface Machine {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly hostCores: number;
-  /** The process may be scheduled on this many of them. */
+  /** Number of cores in the process's CPU affinity mask. */
   readonly allowedCores: number;
   readonly loadAverage: () => number;
   readonly read: (path: string) => string;
 }
 
-/** A group is crowded if a thread waits for a core during this percentage of the time. */
+/**
+ * CPU pressure (Linux PSI: percent of the time in which some thread waits for a core) from which a
+ * cgroup counts as contended.
+ */
 const PRESSURE_PERCENT_MIN = 20;
-/** A group counts as crowded for this long after it was seen to be throttled. */
+/** How long a cgroup counts as contended after it was seen to be throttled. */
 const THROTTLED_MS = 2_000;
 const MOUNT = '/sys/fs/cgroup';
 
-/** The processor time that this process has, within its control group of version 1 or 2. */
+/**
+ * Reports the CPU available to this process, and whether it is contended, under cgroup v1 or v2.
+ */
 export class Cpu {
   readonly #machine: Machine;
   readonly #ownFolder: string;
-  /** The lowest quota of the group and its ancestors. */
+  /**
+   * The lowest CPU quota among the process's cgroup and its ancestors, or undefined if there is
+   * none.
+   */
   readonly #quota: { readonly folder: string; readonly cores: number } | undefined;
   #throttled = { periods: Number.NaN, lookedMs: -Infinity, roseMs: -Infinity };
 
@@ -37,20 +48,23 @@ export class Cpu {
   }
 
   /**
-   * The cores that are set aside for the process, rounded up. A request in Kubernetes can't be told
-   * from the group's weight, which runtimes compute in different ways, so the manifest passes it in.
+   * The cores available to the process, rounded up. A Kubernetes CPU request comes from the
+   * variable CPU_REQUEST, because runtimes derive the cgroup's weight from it in different ways.
    */
   get cores(): number {
     const request = Number(this.#machine.env.CPU_REQUEST);
     return Math.ceil(Math.min(this.#coresMax, request > 0 ? request : Infinity));
   }
 
-  /** Tells whether threads have to wait for a core. Throttling is seen from one call to the next. */
+  /**
+   * Whether threads have to wait for a core. Throttling is detected by comparison with the previous
+   * call.
+   */
   isCrowded(nowMs: number): boolean {
     const { hostCores, allowedCores, loadAverage, read } = this.#machine;
     if (loadAverage() > hostCores) return true;
     if (this.#coresMax >= hostCores) return false;
-    // The host's load says nothing of a process that is confined to a part of it.
+    // The host's load says nothing about a process that is confined to a part of it.
     const pressure = /^some avg10=([\d.]+)/.exec(read(`${this.#ownFolder}/cpu.pressure`));
     if (pressure !== null) return Number(pressure[1]) >= PRESSURE_PERCENT_MIN;
     if (this.#quota === undefined) return loadAverage() > allowedCores;
@@ -72,7 +86,10 @@ export class Cpu {
   }
 }
 
-/** Lists the folders of the group and its ancestors. A container may see its group as the last. */
+/**
+ * Returns the folders of the process's cgroup and its ancestors, innermost first. A container may
+ * see its own cgroup as the root.
+ */
 function groupFolders(membership: string): string[] {
   const version1 = /^\d+:(?:[^:]*,)?cpu(?:,[^:]*)?:(\/.*)$/m.exec(membership)?.[1];
   const mount = version1 === undefined ? MOUNT : `${MOUNT}/cpu`;
@@ -80,7 +97,7 @@ function groupFolders(membership: string): string[] {
   return [...names.map((_, up) => posix.join(mount, ...names.slice(0, names.length - up))), mount];
 }
 
-/** Gives a group's quota in cores, and no positive number if it has none. */
+/** Returns a cgroup's CPU quota in cores, or NaN or a negative number if it has none. */
 function quotaOf({ read }: Machine, folder: string): number {
   const text =
     read(`${folder}/cpu.max`) ||
@@ -94,10 +111,10 @@ function thisMachine(): Machine {
     try {
       return readFileSync(path, 'utf8');
     } catch {
-      return ''; // There are no control groups, or the kernel lacks this figure.
+      return ''; // There are no cgroups, or the kernel lacks this file.
     }
   };
-  // Node rounds a quota down, so it is asked only where the kernel does not list the cores.
+  // Node rounds a quota down, so use its count only if the kernel doesn't list the cores.
   const mask = /^Cpus_allowed:\s*(\S+)/m.exec(read('/proc/self/status'))?.[1]?.replaceAll(',', '');
   const hostCores = cpus().length || availableParallelism();
   const allowed =

@@ -1,24 +1,37 @@
-// Timestamps never go back, so a clock that jumps ahead would move the ledger's time for good. Servers
-// that share a time source jump together, and only their stopwatches can tell.
+// Ledger timestamps never go back, so a wall clock that jumps ahead would move the ledger's time
+// for good. Servers that share a time source jump together, so only their monotonic clocks reveal
+// it.
 
 import os from 'node:os';
 import type { LogLine } from '../core/log-line.ts';
 
-/** Two readings of the clocks may differ by this much although none was set. */
+/**
+ * Change in the offset between wall clock and monotonic clock that counts as noise, not as a jump.
+ */
 const NOISE_MS = 20;
-/** Some systems tell their uptime in whole seconds. */
+/**
+ * Shortest suspension of the machine that is detected. Some systems report their uptime in whole
+ * seconds.
+ */
 const SLEEP_MS_MIN = 2_000;
 
-/** Gives the machine's time without its far jumps ahead. It trusts the time at which it is made. */
+/**
+ * A wall clock that ignores large forward jumps, which it detects against the monotonic clock. It
+ * trusts the time at which it is created.
+ */
 export class JumpGuard {
-  /** The machine's clock is ahead of the time that this gives by so much. */
+  /** How far the machine's clock is ahead of `nowMs()`. 0 while no jump is being ignored. */
   ignoredMs = 0;
   readonly #limitMs: number;
   readonly #log: LogLine;
-  // These three are offsets of the machine's clock from the stopwatch.
+  // `#seenMs`, `#followedMs` and `#highestMs` are offsets of the wall clock from the monotonic
+  // clock.
   #seenMs = Date.now() - performance.now();
   #followedMs = this.#seenMs;
-  /** A clock that was set back may return this far. */
+  /**
+   * The highest offset of the wall clock that was accepted. A clock that was set back may return
+   * this far without counting as a jump.
+   */
   #highestMs = this.#seenMs;
   #uncountedMs = uncountedMs();
 
@@ -34,7 +47,10 @@ export class JumpGuard {
     return machineMs - this.ignoredMs;
   }
 
-  /** A jump was a correction if the cluster's time is at least close to the new one. */
+  /**
+   * Accepts an ignored jump as a correction if the cluster's time is near the machine's new time,
+   * or beyond it.
+   */
   compareWith(clusterMs: number): void {
     if (clusterMs > this.nowMs() + this.ignoredMs - this.#limitMs / 2) this.#follow();
   }
@@ -66,7 +82,10 @@ export class JumpGuard {
   }
 }
 
-/** This grows while the machine sleeps, which its uptime counts and the stopwatch does not. */
+/**
+ * Returns uptime minus monotonic time. It grows while the machine is suspended, which only the
+ * uptime counts.
+ */
 function uncountedMs(): number {
   return os.uptime() * 1_000 - performance.now();
 }

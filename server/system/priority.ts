@@ -1,37 +1,47 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 
-// Clients wait for the logic thread alone, so on a busy machine all other work gives way to it.
-// Elsewhere than on Linux a priority belongs to the whole process, and stays as it is.
+// Lowers the priority of background threads, because clients wait only for the main thread. Only
+// Linux has priorities per thread, so elsewhere these functions do nothing.
 
 /**
- * Linux gives threads priorities from -20 to 19, where 19 is the lowest. Books and audit log must
- * still get enough of a full machine to keep up, or their leader would have to pause.
+ * Nice value (-20 to 19, where 19 is the lowest priority) of background work. On a busy machine the
+ * books and the audit log must still get enough CPU to keep up, or their leader would have to
+ * pause.
  */
 const WORK_NICENESS = 5;
-/** A server has up to eight threads for snapshots, which together should weigh less than its logic. */
+/**
+ * Nice value of the threads that transfer snapshots. There are up to 8, which together should weigh
+ * less than the main thread.
+ */
 const SNAPSHOT_NICENESS = 12;
 const COMPILER_NICENESS = 10;
 const LOWEST_NICENESS = 19;
 const CALLING_THREAD = 0;
 const THREADS = '/proc/self/task';
 
-/** Lowers the priority of the calling thread. */
+/** Lowers the calling thread's priority below the main thread's. */
 export function workInBackground(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, WORK_NICENESS));
 }
 
-/** Lowers the priority of the calling thread below that of books and audit log. */
+/**
+ * Lowers the calling thread's priority for snapshot work, below the threads that write the books
+ * and the audit log.
+ */
 export function copyInBackground(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, SNAPSHOT_NICENESS));
 }
 
-/** Gives the calling thread the lowest priority, which counts within its control group alone. */
+/** Gives the calling thread the lowest priority. That has effect only within its own cgroup. */
 export function giveWayToServers(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, LOWEST_NICENESS));
 }
 
-/** Lowers the priority of V8's threads, which compile for a server's first minutes under load. */
+/**
+ * Lowers the priority of V8's worker threads, which compile during a server's first minutes under
+ * load.
+ */
 export function compileInBackground(): void {
   if (process.platform !== 'linux') return;
   attempt(() => {
@@ -46,7 +56,7 @@ function attempt(lower: () => void): void {
   try {
     lower();
   } catch {
-    // A server works at any priority. It may have been started with a lower one still, which only
+    // A server works at any priority. It may have been started with an even lower one, which only
     // root may raise, or in a sandbox that forbids the call.
   }
 }

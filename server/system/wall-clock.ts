@@ -1,4 +1,5 @@
-// The time by which a server stamps and judges its books. Certificates and tokens go by the machine's.
+// The wall clock for the ledger's timestamps and deadlines. Certificates and tokens use the
+// machine's clock directly.
 
 import type { LogLine } from '../core/log-line.ts';
 import { JumpGuard } from './jump-guard.ts';
@@ -6,11 +7,15 @@ import { JumpGuard } from './jump-guard.ts';
 let aheadMs = 0;
 let guard: JumpGuard | null = null;
 
+/**
+ * Returns the ledger's wall time in ms since 1970: the machine's, less any ignored jump, plus any
+ * advance by a test.
+ */
 export function wallMs(): number {
   return (guard?.nowMs() ?? Date.now()) + aheadMs;
 }
 
-/** From now on this process ignores jumps ahead of more than `limitMs`, unless that is 0. */
+/** Makes `wallMs` ignore forward jumps of more than `limitMs` from now on. 0 disables the guard. */
 export function guardWallClock(limitMs: number, log: LogLine): void {
   guard = limitMs === 0 ? null : new JumpGuard(limitMs, log);
 }
@@ -19,12 +24,18 @@ export function ignoredJumpMs(): number {
   return guard?.ignoredMs ?? 0;
 }
 
-/** Call this regularly, so that a jump which has corrected the clock is followed. */
+/**
+ * Accepts an ignored clock jump if the cluster's time confirms it as a correction. Call it
+ * periodically.
+ */
 export function reviewJump(clusterMs: () => number): void {
   if (ignoredJumpMs() > 0) guard!.compareWith(clusterMs() - aheadMs);
 }
 
-/** Only a server with `movableClock` may call this. The clock runs on from there. */
+/**
+ * Moves this process's wall clock forward, for tests. Only a server with `movableClock` may call
+ * it.
+ */
 export function advanceWallClock(byMs: number): void {
   aheadMs += byMs;
 }

@@ -30,10 +30,16 @@ import { type FinishedFile, type Page, readPage } from './segments.ts';
 import { LogShares } from './shares.ts';
 import { leftOut, Tally } from './tally.ts';
 
-/** No field may hold an amount or a token. Any text is safe here, and long ones are cut. */
+/**
+ * One event for the access log. No field may contain an amount or a token. Any text is safe, and
+ * long text is truncated.
+ */
 export interface AccessRecord {
   readonly who: string;
-  /** The caller's host. With a port, the same refusal would differ with each connection. */
+  /**
+   * The caller's host, without the port, so that equal refusals on different connections are
+   * counted together.
+   */
   readonly from: string;
   readonly call: string;
   readonly detail: string;
@@ -42,23 +48,29 @@ export interface AccessRecord {
 
 export type Heads = Readonly<Record<RecordChain, Head>>;
 
-/** The records of a batch share one sync. */
+/** Records that are written together with one sync (group commit). */
 interface Batch {
   readonly entries: RecordEntry[];
   readonly linesByName: Map<string, number>;
   readonly durable: Promise<void>;
 }
 
-/** The access log of one server: docs/operate/security.md. Its first line makes its folder. */
+/**
+ * One server's tamper-evident log of administrative calls and refused requests, stored as hash
+ * chains. Its folder is created with the first line. See docs/operate/security.md.
+ */
 export class AccessLog {
-  /** These names may trim the log, and are served while it is full. */
+  /** The caller names that may trim the log, and whose calls are still accepted when it is full. */
   readonly archivers: readonly string[];
   readonly #folder: string;
   readonly #log: LogLine;
   readonly #disk = new DiskQueue();
   readonly #chains = new Map<ChainName, Chain>();
   readonly #problems = new Map<ChainName, string>();
-  /** The tally of calls counts the records that `write` has failed on. */
+  /**
+   * Counts waiting to be written: of refusals, and under `calls` of the records that `write` failed
+   * to store.
+   */
   readonly #tallies = { calls: new Tally(), refusals: new Tally() };
   readonly #measureTimer = setInterval(() => void this.#measure(), MEASURE_MS).unref();
   readonly #shares = new LogShares();
@@ -76,17 +88,23 @@ export class AccessLog {
     void this.#measure();
   }
 
-  /** Says why the log can't be written, or is empty if all is well. */
+  /** Why the log can't be written, or '' if it can. */
   get problem(): string {
     return this.#problems.values().next().value ?? '';
   }
 
-  /** Says how full the chain of calls is, or the fullest share of it. At 1 it takes no more. */
+  /**
+   * How full the log of calls is, or the fullest caller's quota if that is higher. At 1, calls are
+   * refused.
+   */
   get usedRatio(): number {
     return this.#shares.usedRatio;
   }
 
-  /** Gives `access_log_failed` if the name has no room for a further call, or null. */
+  /**
+   * Returns `access_log_failed` if the log is full or the caller has used up its quota, or else
+   * null.
+   */
   refusalOf(name: string, isStaff: boolean): EvenkeelError | null {
     if (isStaff && this.archivers.includes(name)) return null;
     const why = this.#shares.refusalOf(name, isStaff);
@@ -96,8 +114,8 @@ export class AccessLog {
   }
 
   /**
-   * Counts a refusal, to be written within a second. It never waits or throws. A flood may push
-   * such lines out, so the outcome of an administrative call belongs to `write`.
+   * Counts a refusal, to be written within a second. Never waits or throws. A flood of refusals may
+   * displace such lines, so use `write` for the outcome of an administrative call.
    */
   note(record: AccessRecord): void {
     this.#tallies.refusals.add(entryOf(record));
@@ -105,8 +123,9 @@ export class AccessLog {
   }
 
   /**
-   * Resolves once the line is durable. Rejects with `access_log_failed` and nothing else. The outcome
-   * of something that has its `begun` line `isOwed`, and is taken however many lines are waiting.
+   * Appends a record to the log of calls, and resolves once it is durable. Rejects only with
+   * `access_log_failed`. Set `isOwed` for the outcome of a call whose `begun` line is written: it
+   * bypasses the limit on queued lines.
    */
   async write(record: AccessRecord, isOwed = false): Promise<void> {
     const entry = entryOf(record);
@@ -122,20 +141,26 @@ export class AccessLog {
       await durable;
       this.#shares.add(record.who, encodeLines(EMPTY_HEAD, [entry]).bytes.length);
     } catch (error) {
-      // Trying to write this count is also how the log finds out that it is well again.
+      // Retrying the write of this count is also how the log detects that it has recovered.
       this.#tallies.calls.add(leftOut(entry, entry.who, entry.from));
       this.#writeTalliesSoon();
       throw failed('written', error);
     }
   }
 
-  /** Keeps the head that another server has told of its chain. */
+  /**
+   * Records the head (newest line and hash) that another server reported for one of its hash
+   * chains.
+   */
   async keepHead(chain: RecordChain, server: number, head: Head): Promise<void> {
     this.#checkOpen();
     await this.#append(`noted-${chain}`, [{ time: new Date().toISOString(), server, head }]);
   }
 
-  /** Gives the newest durable lines. Readers can't crowd out the servers that ask for them. */
+  /**
+   * Returns the newest durable line of each hash chain. It bypasses the limit on readers, so that
+   * they can't crowd out the peers that witness these heads.
+   */
   heads(): Promise<Heads> {
     this.#heads ??= this.#read(async () => ({
       calls: await this.#chain('calls').head(),
@@ -146,6 +171,10 @@ export class AccessLog {
     return this.#heads;
   }
 
+  /**
+   * Reads one page of a hash chain's lines. Throws `overloaded` if the caller named `reader` has
+   * too many reads in progress.
+   */
   async page(chain: ChainName, pageToken: string, fromMs = 0, reader = ''): Promise<Page> {
     if (!this.#reads.hasOneFor(reader))
       throw new EvenkeelError(
@@ -161,14 +190,18 @@ export class AccessLog {
     }
   }
 
-  /** Does what `Chain.trim` does to the calls. The room is there when it resolves. */
+  /**
+   * Deletes the archived files of calls up to the one named `storedThrough`, as far as retention
+   * allows, and returns the remaining finished files. Quotas reflect the freed space when it
+   * resolves.
+   */
   async trim(storedThrough: string): Promise<FinishedFile[]> {
     const files = await this.#read(() => this.#chain('calls').trim(storedThrough));
     await this.#measure();
     return files;
   }
 
-  /** Writes what is counted. Once it resolves, nothing touches the folder any more. */
+  /** Writes the pending counts and stops. Once it resolves, nothing touches the log's folder. */
   async close(): Promise<void> {
     this.#isClosed = true;
     clearInterval(this.#measureTimer);

@@ -1,12 +1,13 @@
 import { EMPTY_HEAD, type Head, hashOf, type Link } from './format.ts';
 import { FINDINGS_PER_CHAIN_MAX } from './limits.ts';
 
-/** The head of a chain, as the server `by` has noted it. */
+/** The head of a hash chain as the peer `by` recorded it at `time`. */
 export interface Note extends Head {
   readonly by: number;
   readonly time: string;
 }
 
+/** One sign of corruption or tampering in a hash chain of the access log. */
 export interface Finding {
   readonly code:
     | 'line_damaged'
@@ -16,25 +17,28 @@ export interface Finding {
     | 'chain_rewritten'
     | 'tail_cut'
     | 'log_deleted';
-  /** The first line that is in doubt. */
+  /** The first line that may have been tampered with. */
   readonly line: number;
   readonly message: string;
 }
 
 export interface CheckedChain {
-  /** An empty chain has 0 as its first and as its last line. */
+  /** Number of the first line present. 0 for an empty chain, as is `lastLine`. */
   readonly firstLine: number;
   readonly lastLine: number;
-  /** The newest line that is as another server has noted it, or 0. */
+  /** The newest line whose hash matches what another server recorded, or 0 if there is none. */
   readonly notedLine: number;
-  /** The time of the line after that, if there is one. */
+  /**
+   * Time of the first line after `notedLine`, which no peer has witnessed yet. Null if there is
+   * none.
+   */
   readonly unnotedSince: string | null;
   readonly findings: readonly Finding[];
 }
 
 /**
- * Checks the lines of a chain against each other and against notes. It goes on after a finding,
- * for old damage must not hide new.
+ * Verifies one hash chain of the access log: the links between its lines, and the heads that peers
+ * recorded. It continues after a finding, so that old corruption can't hide new tampering.
  */
 export class ChainCheck {
   readonly #notes = new Map<number, Note[]>();
@@ -57,7 +61,10 @@ export class ChainCheck {
     }
   }
 
-  /** `link` is what the line says, or null if it can't be read. */
+  /**
+   * Checks the next line. `link` is its parsed number, time and previous hash, or null if it is
+   * unparsable.
+   */
   add(bytes: Buffer, link: Link | null): void {
     const line = link?.line ?? this.#head.line + 1;
     if (link === null) this.#found('line_damaged', line, `line ${line} is damaged`);
@@ -70,7 +77,10 @@ export class ChainCheck {
     this.#checkNotes();
   }
 
-  /** A chain may lack its beginning only if it still has `keepBytes`. */
+  /**
+   * Finishes the check and returns its result. Missing first lines are a finding unless the chain
+   * still has `keepBytes`, the minimum that retention keeps.
+   */
   end(keepBytes: number): CheckedChain {
     if (this.#firstLine > 1 && this.#bytes < keepBytes) this.#missing(1, this.#firstLine - 1);
     const lastLine = this.#head.line;

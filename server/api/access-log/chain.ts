@@ -22,20 +22,23 @@ import {
   wholeLines,
 } from './segments.ts';
 
-/** The place after the last durable line. */
+/** The file position after the last durable line, and that line's number and hash. */
 interface End {
   readonly head: Head;
   readonly path: string;
   readonly offset: number;
 }
 
-/** Writes lines of which each holds the hash of the one before. Calls must not overlap. */
+/**
+ * An append-only hash chain in segment files: each line contains the hash of the previous one.
+ * Calls must not overlap.
+ */
 export class Chain {
   readonly #folder: string;
   readonly #retention: Retention;
   readonly #log: LogLine;
   #end: End | null = null;
-  /** A write that failed may have left bytes after this place. */
+  /** The position after which a failed write may have left partial bytes, or null. */
   #tornAt: End | null = null;
 
   constructor(folder: string, retention: Retention, log: LogLine) {
@@ -44,13 +47,16 @@ export class Chain {
     this.#log = log;
   }
 
-  /** No crash takes this head back. If one did, an honest server would look like a forger. */
+  /**
+   * Returns the newest durable line. A crash must never roll it back, or an honest server would
+   * look like a forger.
+   */
   async head(): Promise<Head> {
     this.#end ??= await this.#recover();
     return this.#end.head;
   }
 
-  /** Resolves once the lines are durable. After a failure it may be called again. */
+  /** Appends the entries, and resolves once they are durable. It may be retried after a failure. */
   async append(entries: readonly Entry[]): Promise<void> {
     this.#end ??= await this.#recover();
     await this.#cutTorn();
@@ -61,7 +67,7 @@ export class Chain {
       if (at.offset === 0) await this.#syncNames();
     } catch (error) {
       this.#tornAt = at;
-      // If the cut fails as well, the next write begins with it.
+      // If the truncation fails too, the next write retries it first.
       await this.#cutTorn().catch(() => {});
       throw error;
     }
@@ -75,9 +81,13 @@ export class Chain {
     return bytes;
   }
 
-  /** Deletes the files up to the one with this name, as far as they may go. Gives those that are left. */
+  /**
+   * Deletes the files up to and including the one named `storedThrough`, as far as retention
+   * allows. Returns the remaining finished files.
+   */
   async trim(storedThrough: string): Promise<FinishedFile[]> {
-    // Recovery may remove an empty last file, and then goes on with the one before.
+    // Recover first: that may remove an empty last file, and make the previous one the active
+    // segment.
     await this.head();
     await this.#cutTorn();
     const files = await finishedFiles(this.#folder);
@@ -111,8 +121,9 @@ export class Chain {
   }
 
   /**
-   * A segment that somebody else has cut or removed is left as it is. The chain goes on from the
-   * head in memory, so that the gap shows.
+   * Whether the next lines can go into the current segment. Not if it is empty or full, or was
+   * changed from outside: it is then left alone, and the chain continues from the head in memory so
+   * that the gap is detectable.
    */
   async #goesOn({ path, offset }: End): Promise<boolean> {
     if (offset === 0 || offset >= this.#retention.segmentBytes) return false;
@@ -136,7 +147,10 @@ export class Chain {
       );
   }
 
-  /** Gives the files that have `keepBytes` of newer lines, oldest first. */
+  /**
+   * Returns the files that retention allows deleting, oldest first: those followed by `keepBytes`
+   * of newer lines.
+   */
   async #spare(): Promise<string[]> {
     const spare: string[] = [];
     let bytes = 0;
@@ -148,13 +162,19 @@ export class Chain {
     return spare;
   }
 
-  /** Makes the names durable that lead from the data folder to a segment. */
+  /**
+   * Syncs the folders between the data folder and the segments, so that a new file survives a
+   * crash.
+   */
   async #syncNames(): Promise<void> {
     for (const up of ['.', '..', '../..']) await syncPathInBackground(join(this.#folder, up));
   }
 }
 
-/** Damage is for the verifier to find. It must not keep the server from writing further lines. */
+/**
+ * Returns the head of a segment's contents. It tolerates corrupt lines: they are for the verifier
+ * to find, and must not stop the server from logging.
+ */
 function headOf(segment: number, bytes: Buffer): Head {
   const lines = [...splitLines(bytes)];
   const last = lines.at(-1)!;

@@ -6,15 +6,18 @@ interface Job {
 }
 
 /**
- * Does one job on the disk at a time. Node has four threads for all files, and the ledger's log
- * needs them too: payments would wait if the access log took them all.
+ * Runs the access log's disk operations one at a time. Node has 4 threads for all file I/O, and
+ * payments would wait if the access log took them all from the write-ahead log.
  */
 export class DiskQueue {
   readonly #waiting: Job[] = [];
   #working: Promise<void> | null = null;
   #stall: Error | null = null;
 
-  /** A job that hangs fails, though it may yet be done. Until it ends, no other job begins. */
+  /**
+   * Queues `work`. If a job hangs for DISK_MS_MAX, it and all queued jobs are rejected, although it
+   * may still complete. New jobs are rejected until it ends.
+   */
   run<T>(work: () => Promise<T>): Promise<T> {
     if (this.#stall !== null) return Promise.reject(this.#stall);
     const { promise, resolve, reject } = Promise.withResolvers<T>();

@@ -1,19 +1,26 @@
-// The lines of the access log, as docs/reference/storage-formats.md describes them.
+// The line format of the access log, which docs/reference/storage-formats.md specifies.
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 
 export const ACCESS_LOG_FOLDER = 'access-log';
 export const NEWLINE = 0x0a;
 
-/** Anybody can cause refusals. In a chain of their own they can't push out anything else. */
+/**
+ * The hash chains that contain a server's own records. Refusals have a separate chain, because
+ * anybody can cause them and a flood must not displace the logged calls.
+ */
 export const RECORD_CHAINS = ['calls', 'refusals'] as const;
 export type RecordChain = (typeof RECORD_CHAINS)[number];
+/**
+ * A hash chain's folder. The `noted-` chains contain the heads that this server has seen of its
+ * peers' chains.
+ */
 export type ChainName = RecordChain | `noted-${RecordChain}`;
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 
 export const headSchema = z.object({ line: z.int().min(0), hash: sha256 });
-/** The newest line of a chain. Its hash stands for all lines up to it. */
+/** The number and hash of a hash chain's newest line. The hash commits to all earlier lines. */
 export type Head = z.output<typeof headSchema>;
 export const EMPTY_HEAD: Head = { line: 0, hash: '0'.repeat(64) };
 
@@ -37,11 +44,17 @@ export type RecordLine = z.output<typeof recordSchema>;
 export const noteSchema = linkSchema.extend({ server: z.int().min(1), head: headSchema });
 export type NoteLine = z.output<typeof noteSchema>;
 
-/** An entry becomes a line when it gets its place in a chain. */
+/**
+ * An access-log record before it is appended, when it gets its line number and the previous line's
+ * hash.
+ */
 export type RecordEntry = Omit<RecordLine, 'line' | 'previous'>;
 export type Entry = RecordEntry | Omit<NoteLine, 'line' | 'previous'>;
 
-/** Gives the lines that follow `head`, and the head after them. */
+/**
+ * Encodes the entries as hash-chained lines that follow `head`. Returns their bytes and the new
+ * head.
+ */
 export function encodeLines(head: Head, entries: readonly Entry[]): { bytes: Buffer; head: Head } {
   let newest = head;
   let lines = '';
@@ -54,7 +67,7 @@ export function encodeLines(head: Head, entries: readonly Entry[]): { bytes: Buf
   return { bytes: Buffer.from(lines), head: newest };
 }
 
-/** Gives null for a line that is damaged. */
+/** Parses one JSON line, or returns null if it is corrupt or doesn't fit the schema. */
 export function parseLine<Line>(schema: z.ZodType<Line>, bytes: Buffer): Line | null {
   try {
     return schema.parse(JSON.parse(bytes.toString()));
@@ -78,8 +91,8 @@ export function* splitLines(bytes: Buffer): Generator<Buffer> {
 }
 
 /**
- * Escapes, as JSON does, the characters that steer a terminal, end a line, turn the direction of
- * writing or can't be seen. JSON.stringify leaves most of them as they are.
+ * Escapes, as JSON does, terminal control characters, line separators, bidirectional overrides and
+ * invisible characters. JSON.stringify leaves most of them unescaped.
  */
 export function visible(text: string): string {
   return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}]/gu, (character) =>

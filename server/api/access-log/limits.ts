@@ -2,28 +2,43 @@ import type { ChainName } from './format.ts';
 
 const MIB = 2 ** 20;
 
-/** How much of the disk a chain takes. */
+/** The disk limits of one hash chain of the access log. */
 export interface Retention {
-  /** A file that has reached this size is never written again. */
+  /** Size at which a segment file is finished and a new one begins. */
   readonly segmentBytes: number;
-  /** A file may go only while this much of newer lines stays. Verifiers rely on it. */
+  /**
+   * Bytes of newer lines that must remain before a file may be deleted. The verifier relies on
+   * this.
+   */
   readonly keepBytes: number;
-  /** With this limit only archived files are deleted: a chain that has reached it takes no lines. */
+  /**
+   * Size at which the chain refuses new lines. If set, only archived files are deleted; if not, old
+   * files are deleted automatically.
+   */
   readonly fullBytes?: number;
 }
 
 export const CALLS_BYTES_MAX = 1_024 * MIB;
-/** Lenders and writers leave this much of it to administration, or half while below SHARE_BYTES_MIN. */
+/**
+ * Part of the log of calls that is reserved for administrative roles. A lender or writer that has
+ * logged less than QUOTA_BYTES_MIN may use half of it.
+ */
 export const STAFF_RESERVE_BYTES = 128 * MIB;
-/** Archivers may write this much beyond it, since the calls that make room are logged too. */
+/**
+ * Extra space beyond CALLS_BYTES_MAX for archivers, because the calls that free space are logged
+ * too.
+ */
 const ARCHIVERS_BYTES = 64 * MIB;
-/** A name that has written less than this is not over its share, however little is free. */
+/** Minimum quota of access-log bytes per caller name, however little space is free. */
 export const SHARE_BYTES_MIN = MIB;
-/** Operators archive files while the server runs, so their size is looked at this often. */
+/**
+ * Interval at which the access log's size is remeasured, because operators archive files while the
+ * server runs.
+ */
 export const MEASURE_MS = 60_000;
 
 export const RETENTION: Readonly<Record<ChainName, Retention>> = {
-  // If old calls made room for new ones, an operator could wipe out a call by making many more.
+  // If new calls displaced old ones, an operator could erase a call by making many more.
   calls: {
     segmentBytes: 4 * MIB,
     keepBytes: 256 * MIB,
@@ -37,27 +52,43 @@ export const RETENTION: Readonly<Record<ChainName, Retention>> = {
 export const FIELD_CHARS_MAX = 320;
 export const DETAIL_CHARS_MAX = 2_048;
 
-/** Refusals are counted for this long and then written. A log that failed is tried as often. */
+/**
+ * Interval for which refusals are counted before they are written. Also the retry interval of a
+ * failed log.
+ */
 export const TALLY_MS = 1_000;
 export const TALLY_LINES_MAX = 100;
-/** One caller's flood must leave room for the refusals of others. */
+/**
+ * Maximum distinct refusal lines per caller and interval, so that one caller's flood can't hide
+ * other callers' refusals.
+ */
 export const TALLY_LINES_PER_CALLER_MAX = 25;
 
-/** With this many lines of one name waiting for the disk, its further calls fail with `access_log_failed`. */
+/**
+ * Maximum lines per caller name that wait for the disk. Further calls fail with
+ * `access_log_failed`.
+ */
 export const WRITES_WAITING_MAX = 1_024;
-/** A disk that takes longer for one step counts as failed, until it answers. */
+/**
+ * Timeout of one disk operation of the access log. After it, the log counts as failed until the
+ * disk responds.
+ */
 export const DISK_MS_MAX = 10_000;
 
 export const PAGE_BYTES_MAX = MIB;
 export const PAGE_MS_MAX = 15_000;
-/** With this many pages being read, further reads are refused as overloaded. */
+/** Maximum concurrent page reads of the access log. Further reads are refused with `overloaded`. */
 export const READS_WAITING_MAX = 16;
-/** One name leaves this many of them to others. */
+/** Number of concurrent page reads that a single caller must leave free for other callers. */
 export const READS_RESERVE = 8;
 
+/** Interval at which a server records the heads of its peers' access logs. */
 export const NOTE_HEADS_MS = 60_000;
-/** The first round comes early, so that a server that restarts often takes notes too. */
+/**
+ * Delay before a server first records the heads of its peers' access logs. It is short, so that a
+ * server that restarts often still does so.
+ */
 export const FIRST_NOTE_HEADS_MS = 5_000;
 
-/** `access log --verify` lists this many findings of a chain, and leaves out the rest. */
+/** Maximum findings that `access log --verify` lists for one hash chain. */
 export const FINDINGS_PER_CHAIN_MAX = 20;

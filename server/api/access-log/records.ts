@@ -8,10 +8,10 @@ import {
 import { linesOf, NoAccessLog, type Source } from './source.ts';
 
 export interface RecordFilter {
-  /** Both ends are included. */
+  /** Start of the time range, in ms since 1970. Both `fromMs` and `toMs` are inclusive. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** Without names, the records of all callers pass. */
+  /** The caller names to select. Empty selects all callers. */
   readonly names: readonly string[];
 }
 
@@ -20,10 +20,13 @@ export interface ServerRecord extends RecordLine {
   readonly chain: RecordChain;
 }
 
-/** Takes the reason why a server's records are not all given. */
+/** Receives the reason why some of a server's records could not be read. */
 type OnUnread = (server: number, error: Error) => void;
 
-/** Merges the records of all sources by their times, holding one page of each chain. */
+/**
+ * Merges the access-log records of several servers in time order, with one page of each chain in
+ * memory.
+ */
 export async function* readRecords(
   sources: readonly Source[],
   filter: RecordFilter,

@@ -1,18 +1,24 @@
-// A chain lies in a folder of segments: files that are named by the number of their first line.
+// A hash chain is stored in a folder of segments: files named by the number of their first line.
 import { open, readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
 import { hashOf, NEWLINE } from './format.ts';
 import { PAGE_BYTES_MAX } from './limits.ts';
 
-/** The times of files are coarse, and clocks are put back now and then. */
+/**
+ * Margin when skipping files by modification time, because file times are coarse and clocks can be
+ * set back.
+ */
 const FILE_TIME_SLACK_MS = 3_600_000;
-/** So much of a segment's beginning has the time of its first line and, as a rule, a hash. */
+/**
+ * Bytes at the start of a segment that are hashed for its archive name. They include the first
+ * line's time and usually a hash.
+ */
 const NAMING_BYTES = 4_096;
 
 export interface Page {
   readonly lines: Uint8Array;
-  /** The last page has an empty token. */
+  /** Token for the next page, or '' on the last page. */
   readonly nextPageToken: string;
 }
 
@@ -20,7 +26,7 @@ export function segmentPath(folder: string, segment: number): string {
   return join(folder, `${String(segment).padStart(15, '0')}.jsonl`);
 }
 
-/** Gives the segments of a chain, oldest first. */
+/** Returns the first line number of each segment in the folder, oldest first. */
 export async function listSegments(folder: string): Promise<number[]> {
   const names = (await unlessMissing(readdir(folder))) ?? [];
   return names
@@ -29,14 +35,20 @@ export async function listSegments(folder: string): Promise<number[]> {
     .sort((a, b) => a - b);
 }
 
-/** A segment that is never written again, as `AccessLogFile` of access_log.proto describes it. */
+/**
+ * A segment of the access log that is complete and can be archived. Mirrors `AccessLogFile` in
+ * access_log.proto.
+ */
 export interface FinishedFile {
   readonly name: string;
   readonly pageToken: string;
   readonly sizeBytes: bigint;
 }
 
-/** A log that was deleted counts from 1 again, and its files must not pass for those archived before. */
+/**
+ * Lists all segments except the newest. Each name includes a digest of the file's start, because a
+ * deleted log restarts at line 1, and its files must not be mistaken for those archived earlier.
+ */
 export async function finishedFiles(folder: string): Promise<FinishedFile[]> {
   return Array.fromAsync((await listSegments(folder)).slice(0, -1), async (segment) => {
     const path = segmentPath(folder, segment);
@@ -46,12 +58,15 @@ export async function finishedFiles(folder: string): Promise<FinishedFile[]> {
   });
 }
 
-/** Reads whole lines, and changes nothing. Segments from before `fromMs` are passed over. */
+/**
+ * Reads one page of whole lines from a chain's folder, without modifying it. Skips segments last
+ * written well before `fromMs`.
+ */
 export async function readPage(folder: string, pageToken: string, fromMs = 0): Promise<Page> {
   const start = parseToken(pageToken);
   const segments = (await listSegments(folder)).filter((segment) => segment >= start.segment);
   if (pageToken !== '' && segments[0] !== start.segment) {
-    // Going on with the next segment would show the reader a gap that the log never had.
+    // Continuing with the next segment would show the reader a gap that the log never had.
     const text = 'access_log_failed: old lines were removed while they were read; begin again';
     throw new EvenkeelError('access_log_failed', text);
   }
@@ -65,7 +80,7 @@ export async function readPage(folder: string, pageToken: string, fromMs = 0): P
     const bytes = await readAt(path, offset, Math.min(leftBytes, PAGE_BYTES_MAX));
     const whole = wholeLines(bytes);
     if (leftBytes > PAGE_BYTES_MAX) {
-      // A page without any newline is damage, which the reader must see and get past.
+      // A page without a newline is corrupt. The reader must see it and be able to continue.
       const lines = whole.length > 0 ? whole : bytes;
       return { lines, nextPageToken: `${segment}:${offset + lines.length}` };
     }
@@ -81,7 +96,7 @@ export function wholeLines(bytes: Buffer): Buffer {
   return bytes.subarray(0, bytes.lastIndexOf(NEWLINE) + 1);
 }
 
-/** Gives null where a file or folder doesn't exist. */
+/** Resolves to null if `work` fails because a file or folder doesn't exist. */
 export function unlessMissing<T>(work: Promise<T>): Promise<T | null> {
   return work.catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;

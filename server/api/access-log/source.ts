@@ -6,14 +6,14 @@ import { ACCESS_LOG_FOLDER, type ChainName, splitLines } from './format.ts';
 import { PAGE_MS_MAX } from './limits.ts';
 import { type Page, readPage } from './segments.ts';
 
-/** The access log of one server, for readers: from the server itself, or from its data folder. */
+/** Read access to one server's access log, either over gRPC or from its data folder. */
 export interface Source {
   readonly server: number;
-  /** Lines from before `fromMs` may be left out. */
+  /** Reads one page of a hash chain. Lines older than `fromMs` may be omitted. */
   page(chain: ChainName, pageToken: string, fromMs: number): Promise<Page>;
 }
 
-/** The server is of a release that has no access log. */
+/** Thrown for a server whose release has no access log. */
 export class NoAccessLog extends Error {
   override readonly name = 'NoAccessLog';
   override readonly message = 'its release keeps no access log';

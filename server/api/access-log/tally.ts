@@ -3,12 +3,17 @@ import { TALLY_LINES_MAX, TALLY_LINES_PER_CALLER_MAX } from './limits.ts';
 
 const LEFT_OUT = 'left_out';
 
-/** Gives the entry that stands for records of which only the number is known. */
+/**
+ * Returns a placeholder entry for records that were dropped, which keeps only their time and count.
+ */
 export function leftOut({ time, count }: RecordEntry, who = '', from = ''): RecordEntry {
   return { time, who, from, call: '', detail: '', outcome: LEFT_OUT, count };
 }
 
-/** Counts records into a bounded number of entries. The sum of the counts is always exact. */
+/**
+ * Aggregates equal access-log records into a bounded number of entries with counts. Overflow goes
+ * into `left_out` entries, so the total count is always exact.
+ */
 export class Tally {
   readonly #entries = new Map<string, RecordEntry>();
   readonly #linesByCaller = new Map<string, number>();
@@ -29,7 +34,7 @@ export class Tally {
     this.#linesByCaller.set(caller, lines + 1);
   }
 
-  /** Gives the entries, each with the time of its first record, and begins anew. */
+  /** Removes and returns all entries, each with the time of its first record. */
   take(): RecordEntry[] {
     const entries = [...this.#entries.values()];
     this.#entries.clear();
@@ -37,7 +42,7 @@ export class Tally {
     return entries;
   }
 
-  /** Takes back entries that could not be written. They are older than what has come since. */
+  /** Reinserts entries whose write failed, ahead of those added since. */
   putBack(entries: readonly RecordEntry[]): void {
     for (const entry of [...entries, ...this.take()]) this.add(entry);
   }

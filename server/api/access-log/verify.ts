@@ -16,19 +16,22 @@ export interface ChainVerdict extends CheckedChain {
 }
 
 export interface Verdict {
-  /** All logs were read, and nothing was found. */
+  /** Whether all logs were read and no corruption or tampering was found. */
   readonly sound: boolean;
   readonly chains: readonly ChainVerdict[];
   readonly unread: readonly { readonly server: number; readonly error: Error }[];
-  /** These servers are of a release without an access log, and none was ever noted of them. */
+  /** Servers whose release has no access log, and of which no peer has ever recorded a head. */
   readonly withoutLog: readonly number[];
-  /** There are notes of these servers, but they are not among the sources. */
+  /** Servers whose logs peers have witnessed, but which were not among the sources to verify. */
   readonly notAsked: readonly number[];
 }
 
 type NotesByServer = Map<number, Note[]>;
 
-/** Checks each server's log against itself and against what the other servers have noted of it. */
+/**
+ * Verifies each server's access log: its hash chains, and the heads that the other servers recorded
+ * of them.
+ */
 export async function verifyAccessLogs(sources: readonly Source[]): Promise<Verdict> {
   const chains: ChainVerdict[] = [];
   const errors = new Map<number, Error>();
@@ -44,7 +47,8 @@ export async function verifyAccessLogs(sources: readonly Source[]): Promise<Verd
     }
   };
   for (const chain of RECORD_CHAINS) {
-    // Notes are read first. A note that is newer than the reading of its log would look like a cut.
+    // Read the witnessed heads first. One recorded after its log was read would look like a
+    // truncation.
     const notes: NotesByServer = new Map();
     await checkEach(`noted-${chain}`, (source) => readNotes(source, chain, notes));
     await checkEach(chain, (source) => checkRecords(source, chain, notes.get(source.server) ?? []));
@@ -73,7 +77,7 @@ async function readNotes(
   for await (const bytes of linesOf(source, `noted-${chain}`)) {
     const line = parseLine(noteSchema, bytes);
     check.add(bytes, line);
-    // No server is a witness of itself.
+    // A server can't witness its own log.
     if (line === null || line.server === source.server) continue;
     const notes = into.get(line.server) ?? [];
     notes.push({ ...line.head, by: source.server, time: line.time });

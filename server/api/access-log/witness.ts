@@ -7,13 +7,13 @@ import { FIRST_NOTE_HEADS_MS, NOTE_HEADS_MS } from './limits.ts';
 
 export interface OtherServer {
   readonly id: number;
-  /** Calls GetAccessLogHead, with a deadline. */
+  /** Fetches the newest hashes of the peer's access log (GetAccessLogHead), with a deadline. */
   askHeads(): Promise<GetAccessLogHeadResponse>;
 }
 
 /**
- * Notes the newest hashes of the other servers' access logs each minute. A note never replaces an
- * earlier one: after a forgery, only the notes from before it tell.
+ * Records the newest hashes of the peers' access logs every minute, so that a rewritten log is
+ * detectable. Records are only appended, because only those made before a forgery expose it.
  */
 export class Witness {
   readonly #accessLog: AccessLog;

@@ -23,24 +23,29 @@ export interface AccessOptions {
   readonly tls: ServerTls | null;
   readonly issuers: Issuers | null;
   readonly log: LogLine;
-  /** These calls reach the other servers in this one's name. `close` ends them. */
+  /**
+   * Makes calls to the other servers under this server's identity. `AccessControl.close` closes it.
+   */
   readonly calls: ServerCalls;
 }
 
-/** The services need this much to judge, record and change who may do what. */
+/**
+ * What the API services need to authorize calls, record them in the access log and change rights.
+ */
 export interface AccessParts extends CallerDeps, CallRecordDeps {
   readonly accessLog: AccessLog;
   readonly administration: Administration;
   readonly readiness: Readiness;
 }
 
-/** Names, rights and the access log of a running server. */
+/** A running server's authentication, authorization and access log. */
 export interface Access extends AccessParts {
-  /** Each line tells operators of something that they must mend. */
+  /** Returns one message for each access-control problem that operators must fix. */
   troubles(): string[];
   close(): Promise<void>;
 }
 
+/** Sets up a server's access control, and starts polling token keys and peers' access logs. */
 export function openAccess(options: AccessOptions): Access {
   const { config, core, tls, issuers, calls, log } = options;
   const { administrators } = config.access;
@@ -96,7 +101,9 @@ export function openAccess(options: AccessOptions): Access {
   };
 }
 
-/** Says where this server protects less than its operators may believe. */
+/**
+ * Returns a warning if this server is less protected than its configuration suggests, or else ''.
+ */
 function gapOf({ state, isKnown }: Authority, readiness: Readiness): string {
   if (state.isInForce) {
     return readiness.speaksPlaintextBeyondLoopback

@@ -23,14 +23,21 @@ import { Tries } from './tries.ts';
 export interface AdministrationDeps {
   readonly authority: Authority;
   readonly changes: Pick<ClusterChanges, 'changeAccess'>;
-  /** Asks all servers, and rejects unless each can read entries about rights. */
+  /**
+   * Fetches every server's security settings. Rejects unless all servers answer, which proves that
+   * their releases can read log entries about rights.
+   */
   askServers(): Promise<readonly Readiness[]>;
-  /** Gives the servers of the cluster. Without TLS their names mean nothing, and it gives none. */
+  /** Returns the cluster's servers, to compare their certificate names. Empty without TLS. */
   readonly namedServers: () => readonly ServerRow[];
 }
 
-/** Changes rights, and holds back what needs a second person. */
+/**
+ * Submits changes of rights to the cluster registry, and implements the four-eyes rule: a sensitive
+ * operation waits until a second person approves it.
+ */
 export class Administration {
+  /** The slow administrative operations in progress, which a client's retry can join. */
   readonly tries = new Tries();
   readonly #deps: AdministrationDeps;
 
@@ -39,8 +46,8 @@ export class Administration {
   }
 
   /**
-   * Tells whether anything has changed. A caller who has `left` may have gone on at another server,
-   * and this try must not come after what they do next.
+   * Makes a change of rights, and returns whether anything changed. `signal` cancels it when the
+   * caller disconnects, so that it is not applied after the caller's next change on another server.
    */
   async changeRights(caller: Caller, change: RightsChange, left: AbortSignal): Promise<boolean> {
     const { authority } = this.#deps;
@@ -54,19 +61,26 @@ export class Administration {
     return outcome.outcome === 'done' && outcome.changed;
   }
 
-  /** Resolves if the caller may do it alone. Else it is noted, and `approval_needed` tells so. */
+  /**
+   * Resolves if the operation needs no second person. Otherwise it files a request for approval,
+   * and rejects with `approval_needed`.
+   */
   async assertMayDoAlone(caller: Caller, operation: Operation): Promise<void> {
     const { authority } = this.#deps;
     if (authority.state.isInForce) await this.#judgeAnew(caller);
     this.#assertOwnCertName(operation);
     const { fourEyes, isStrict } = authority.state;
-    // Until four eyes are strict, a server may be there that can't read a request about the layout.
+    // Until the four-eyes rule is strict, an older server may exist that can't read a request to
+    // change the layout.
     if (fourEyes && (isStrict || !isLayoutOperation(operation))) {
       await this.#send(caller, { change: 'ask', operation });
     }
   }
 
-  /** Gives what was asked for. `carryOut` does what is no change of rights. */
+  /**
+   * Approves the waiting four-eyes request with this number, and returns what it requested. The
+   * registry applies changes of rights itself; `carryOut` performs any other operation.
+   */
   async approve(
     caller: Caller,
     number: number,
@@ -77,34 +91,40 @@ export class Administration {
     const outcome = await this.#send(caller, { change: 'approve', number });
     if (outcome.outcome === 'approved') {
       this.#assertOwnCertName(outcome.operation);
-      // The registry sees for itself when servers or the layout have changed. It must hear of
-      // other work, also if the approver has left by its end.
+      // The registry closes a request itself when the servers or the layout change. Other
+      // operations must be closed explicitly, even if the approver has disconnected by then.
       if (['rotateKeys', 'eraseNotes'].includes(outcome.operation.change)) {
         await this.tries.join(['approve', number], left, async (ended) => {
           await carryOut(outcome.operation, ended);
           await this.#send(caller, { change: 'close', number });
         });
       } else await carryOut(outcome.operation, left);
-      // The approver is told the units' new goals, from this server's replica.
+      // The response lists the units' target placements, read from this server's replica.
       if (isLayoutOperation(outcome.operation)) await this.#deps.authority.catchUp();
     }
     return asked;
   }
 
-  /** Gives what was asked for. */
+  /** Rejects the waiting four-eyes request with this number, and returns what it requested. */
   async reject(caller: Caller, number: number): Promise<RightsChange | Operation> {
     const asked = await this.#toDecide(caller, number);
     await this.#send(caller, { change: 'reject', number });
     return asked;
   }
 
-  /** Somebody who has lost a role must not win it back through a server that lags. */
+  /**
+   * Rechecks the caller against the latest rights, and throws if it is refused. Otherwise a caller
+   * could restore its revoked role through a lagging server.
+   */
   async #judgeAnew(caller: Caller): Promise<void> {
     await this.#deps.authority.catchUp();
     caller.rights();
   }
 
-  /** Whoever decides on a request must be an administrator, or could have asked for it too. */
+  /**
+   * Returns what a four-eyes request asks for. Throws unless the caller may decide on it, as an
+   * administrator or with the role (and ledgers) needed to make that request.
+   */
   async #toDecide(caller: Caller, number: number): Promise<RightsChange | Operation> {
     await this.#judgeAnew(caller);
     const approval = this.#deps.authority.state.approvals.find((one) => one.number === number);
@@ -135,14 +155,15 @@ export class Administration {
   }
 
   /**
-   * Servers of one name can speak for each other. The registry can't check this, for the names of
-   * the first servers are in their configurations alone.
+   * Throws if a server to be added shares its certificate name with another, because each could
+   * then impersonate the other. The registry can't check this: the founding servers' names are only
+   * in their configurations.
    */
   #assertOwnCertName(operation: Operation): void {
     if (operation.change !== 'addServer' || changeProblem(operation) !== null) return;
     const { authority, namedServers } = this.#deps;
     const added = operation.server as ServerRow;
-    // Scripts that know nothing of TLS add servers to the cluster of `up` in this way.
+    // Scripts that are unaware of TLS add servers to a local `evenkeel up` cluster in this way.
     const isLocal = added.certName === undefined && isLoopback(added.peerAddress);
     if (isLocal && !authority.state.isInForce) return;
     const name = certNameOf(added).toLowerCase();
@@ -173,7 +194,8 @@ export class Administration {
       );
       left?.addEventListener('abort', () => handle.cancel());
     });
-    // The caller's next call should meet the change. It is made even if this server can't tell yet.
+    // Catch up so that the caller's next call sees the change. If that fails, the change is still
+    // made.
     await this.#deps.authority.catchUp().catch(() => {});
     if (outcome.outcome !== 'waits') return outcome;
     const text = `request ${outcome.number} waits for up to a day for 'evenkeel access approve ${outcome.number}' by somebody else`;

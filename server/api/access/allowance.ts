@@ -3,19 +3,24 @@ import type { Authority } from './authority.ts';
 import type { Caller } from './caller.ts';
 import { ALLOWANCE_LOOK_MS } from './limits.ts';
 
-/** Holds each name to the transfers a second that its grants allow on this server. */
+/** The per-caller limits on transfers per second that grants impose on this server. */
 export class Allowances {
   readonly #authority: Pick<Authority, 'rightsOf'>;
-  /** Only names that an administrator has given a limit get here. */
+  /**
+   * The rate limit of each caller name. Bounded, because only names with a limited grant are added.
+   */
   readonly #byName = new Map<string, Allowance>();
-  /** The groups of the token that each of these names has shown last. */
+  /** By caller name, the groups in the token that it presented last. */
   readonly #groups = new Map<string, readonly string[]>();
 
   constructor(authority: Pick<Authority, 'rightsOf'>) {
     this.#authority = authority;
   }
 
-  /** Gives null for a caller without a limit. Throws if the caller is refused by now. */
+  /**
+   * Returns the caller's rate limit, or null if it has none. Throws if the caller is no longer
+   * authorized.
+   */
   of(caller: Caller): Allowance | null {
     if (caller.rights().transfersPerSecond === 0) return null;
     const { name, groups } = caller;
@@ -33,30 +38,40 @@ export class Allowances {
 interface Waiting {
   readonly stream: object;
   readonly transfers: number;
-  /** `#inBatches` stood at this when the message came. */
+  /** The value of `#batchedTransfers` when the message began to wait. */
   readonly since: number;
 }
 
 /**
- * A token bucket that holds one second's transfers. While anything is left, a request of any size
- * may begin, and what it overdraws must be earned before the next. So large ones never starve.
+ * A token bucket for one caller's transfers, with a capacity of 1 second's worth. While tokens
+ * remain, a request of any size may start and drive the bucket negative, so large requests never
+ * starve.
  */
 export class Allowance {
   readonly #name: string;
-  /** Gives 0 once the limit is lifted. */
+  /** Returns the current limit in transfers per second, or 0 once the limit is removed. */
   readonly #perSecond: () => number;
+  /** Tokens in the bucket, in transfers. Negative after a large request. */
   #left = Number.POSITIVE_INFINITY;
   #filledMs = performance.now();
-  /** Each stream has at most one message here. */
+  /**
+   * Stream messages that wait for tokens, oldest first, keyed by callback. At most one per stream.
+   */
   readonly #waiting = new Map<() => void, Waiting>();
-  /** Counts the transfers that have gone in messages of several. */
+  /**
+   * Running total of the transfers that left the wait queue in messages of more than one transfer.
+   */
   #inBatches = 0;
   /**
-   * With one message a turn, a stream of single transfers would starve beside batches. So its turn lasts
-   * for as many transfers as it has waited behind, and at most for those of one second.
+   * By stream, how many more transfers it may send without queueing again. A stream earns the
+   * number of batched transfers that it waited behind, up to 1 second's worth. With plain round
+   * robin, a stream of single transfers would starve next to batches.
    */
   readonly #restOfTurn = new WeakMap<object, number>();
-  /** Calls don't wait, and would take all before a waiting stream is looked at. */
+  /**
+   * Whether waiting streams go before the next unary call. Unary calls don't queue, so they would
+   * otherwise take every token before a waiting stream is polled.
+   */
   #isTurnOfStreams = false;
   #timer: NodeJS.Timeout | null = null;
 
@@ -65,7 +80,7 @@ export class Allowance {
     this.#perSecond = perSecond;
   }
 
-  /** Throws `overloaded` unless a single call may `take` now. */
+  /** Throws `overloaded` unless a unary call may `take` tokens now. */
   check(): void {
     if (this.#hasSome() && !(this.#isTurnOfStreams && this.#waiting.size > 0)) return;
     const limit = `its grant's limit of ${this.#perSecond()} transfers a second on this server`;
@@ -77,7 +92,10 @@ export class Allowance {
     this.#isTurnOfStreams = true;
   }
 
-  /** Takes for a stream's message, and then calls `go`: at once, or later in its turn. */
+  /**
+   * Takes tokens for a stream's message and calls `go`, either at once or after queueing fairly
+   * behind the caller's other streams.
+   */
   takeInTurn(stream: object, transfers: number, go: () => void): void {
     const rest = (this.#restOfTurn.get(stream) ?? 0) - transfers;
     if (rest >= 0 && this.#waiting.size > 0) {
@@ -90,6 +108,7 @@ export class Allowance {
     if (this.#waiting.size === 1) this.#letGo();
   }
 
+  /** Removes the message that `takeWhenReady` queued with this callback. */
   forget(go: () => void): void {
     this.#waiting.delete(go);
   }

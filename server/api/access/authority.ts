@@ -11,7 +11,10 @@ type Registry = Pick<
   'access' | 'topology' | 'hadRights' | 'isRemoved' | 'confirmCurrent'
 >;
 
-/** Says what each name may do on this server: by the registry, and by its own configuration. */
+/**
+ * Resolves a caller's name to its rights on this server, from the grants in the cluster registry
+ * and the administrators in the server's configuration.
+ */
 export class Authority {
   readonly administrators: readonly string[];
   readonly #registry: Registry;
@@ -19,7 +22,10 @@ export class Authority {
   #grants: readonly Grant[] | null = null;
   #reserved: AccessState['reserved'];
   #byName = new Map<string, Rights>();
-  /** Each token has its own list of groups, so an entry goes with its token. */
+  /**
+   * Cache of rights, keyed by a token's own array of groups, so an entry is collected with its
+   * token.
+   */
   #byGroups = new WeakMap<readonly string[], Rights>();
 
   constructor(registry: Registry, administrators: readonly string[], hasTls: boolean) {
@@ -33,27 +39,36 @@ export class Authority {
     return this.#registry.access;
   }
 
-  /** This is as current as `state`. */
+  /** The cluster topology in this server's registry replica, as current as `state`. */
   get topology(): Topology | null {
     return this.#registry.topology;
   }
 
   /**
-   * A server that starts goes through all rights that there ever were, and may have missed a
-   * revoke. It must give no role to anybody before the registry's leader has said that it is level.
-   * One that was removed misses every further revoke, though leaders may still take its requests.
+   * Whether this server's view of the grants is current enough to authorize calls. False in two
+   * cases:
+   * - After a start, until the registry's leader confirms that this replica is caught up. The
+   *   server replays old grants, and may have missed a revocation.
+   * - After the server is removed from the cluster while rights are enforced. It gets no more
+   *   revocations, although leaders may still accept its requests.
    */
   get isKnown(): boolean {
     return this.#isKnown && !(this.state.isInForce && this.#registry.isRemoved);
   }
 
-  /** Resolves once `state` has every change that was answered before, on whichever server. */
+  /**
+   * Resolves once `state` contains every change that any server has acknowledged. Rejects with
+   * `rights_unknown` if the registry's leader is unreachable.
+   */
   async catchUp(): Promise<void> {
     const isCurrent = await new Promise((resolve) => this.#registry.confirmCurrent(resolve));
     if (!isCurrent) throw rightsUnknown();
   }
 
-  /** Gives what is granted, whether or not rights are in force. `groups` are those of the name's token. */
+  /**
+   * Returns the rights granted to the name and to its token's `groups`, even if rights are not
+   * enforced yet.
+   */
   rightsOf(name: string, groups: readonly string[] = []): Rights {
     const { grants, reserved } = this.state;
     if (grants !== this.#grants || reserved !== this.#reserved) {
@@ -71,7 +86,9 @@ export class Authority {
     return this.#byGroups.get(groups)!;
   }
 
-  /** Lists the names that are administrators by a grant. */
+  /**
+   * The names that are administrators through a grant, as opposed to the server's configuration.
+   */
   get grantedAdministrators(): string[] {
     return this.state.grants.filter(({ role }) => role === 'administrator').map(({ name }) => name);
   }
@@ -83,7 +100,10 @@ export class Authority {
       .map((name) => unlimitedGrant(name, 'administrator'));
   }
 
-  /** A replica without a leader answers in its next turn, so this asks once a turn until it has one. */
+  /**
+   * Retries until the registry's leader confirms that this replica is current. Without a leader
+   * each attempt fails in the next event-loop iteration, so this does not spin.
+   */
   #learn(): void {
     if (this.#isKnown) return;
     this.#registry.confirmCurrent((isCurrent) => {

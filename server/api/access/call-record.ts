@@ -14,14 +14,17 @@ export interface CallRecordDeps {
   readonly hasTls: boolean;
 }
 
-/** Decides what the access log hears of one call. Of the books only blocks and decisions on loans go there. */
+/**
+ * Writes one call's lines to the access log: refusals, and the start and outcome of administrative
+ * calls. Of the bookings, only account blocks (freezes) and loan decisions are logged.
+ */
 export class CallRecord {
   readonly #deps: CallRecordDeps;
   readonly #caller: Caller;
   #request: string | null = null;
-  /** The `begun` line of the request is on disk, so its outcome must follow. */
+  /** Whether the call's `begun` line is on disk, so that its outcome must be logged too. */
   #owesOutcome = false;
-  /** This is set while that line waits for the disk. */
+  /** The pending write of the call's `begun` line, or null if none is pending. */
   #beginning: Promise<void> | null = null;
   #hasEnded = false;
 
@@ -30,16 +33,22 @@ export class CallRecord {
     this.#caller = caller;
   }
 
-  /** True if `begin` must come before the call is carried out. A writer's trial balance is only a read. */
+  /**
+   * Whether this is an administrative call by staff, which `begin` must log before it runs. A trial
+   * balance taken by a mere writer counts as an ordinary read.
+   */
   get isAdministrative(): boolean {
     const { logged, isRepeat } = this.#caller.rule;
     if (logged === undefined || isRepeat) return false;
     return this.#isKept && this.#isStaff && !this.#caller.isServer;
   }
 
-  /** Rejects with `access_log_failed` if rights are in force and the line can't be written. */
+  /**
+   * Writes the call's `begun` line to the access log. Rejects with `access_log_failed` if rights
+   * are enforced and the line can't be written.
+   */
   async begin(request: Buffer): Promise<void> {
-    // A call that the log has no room for gets no line for its outcome either.
+    // A call refused because the log is full gets no outcome line either.
     this.#checkRoom();
     this.#request = textOf(this.#caller.rule.logged!, request);
     this.#beginning = this.writeLine(this.#request, 'begun')
@@ -52,32 +61,39 @@ export class CallRecord {
     await this.#beginning;
   }
 
-  /** Rejects as `begin` does. */
+  /**
+   * Writes one line about this call to the access log. If rights are enforced, it waits for the
+   * disk, and rejects with `access_log_failed` on failure.
+   */
   async writeLine(detail: string, outcome: string): Promise<void> {
     if (!this.#isKept) return;
     if (outcome === 'begun') this.#checkRoom();
     const { isInForce } = this.#deps.authority.state;
-    // Without rights nothing waits for its `begun` line, so nothing else would limit the outcomes.
+    // While rights are not enforced nothing waits for its `begun` line, so outcomes must stay
+    // subject to the queue limit.
     const isOwed = isInForce && outcome !== 'begun';
     const written = this.#deps.accessLog.write(this.#record(outcome, detail), isOwed);
     if (isInForce) await written;
     else written.catch(() => {});
   }
 
-  /** Only the first end counts. */
+  /**
+   * Logs the call's outcome if it is a refusal or an administrative call. Later calls of `end` do
+   * nothing.
+   */
   end(code: status, details: string): void {
     if (this.#hasEnded || !this.#isKept) return;
     this.#hasEnded = true;
     const { accessLog } = this.#deps;
     const outcome = status[code].toLowerCase();
     if (this.#request === null && REFUSALS.includes(code)) {
-      // Equal refusals are counted together, wherever they stood in a stream or in a request.
+      // Strip message numbers and list indexes, so that equal refusals are counted in one line.
       accessLog.note(this.#record(outcome, details.replace(/^message \d+: |\[\d+\]/g, '')));
     } else if (this.#request !== null || (this.#isQuestionOfStaff && this.#noRoom() === null)) {
       const detail = [code === status.OK ? '' : details, this.#request, this.#caller.subject]
         .filter(Boolean)
         .join(' ');
-      // What was done can't be refused any more, and the log tells of its own failure.
+      // It is too late to refuse the call, and the log reports its own failures.
       const write = () => accessLog.write(this.#record(outcome, detail), this.#owesOutcome);
       (this.#beginning?.then(write, write) ?? write()).catch(() => {});
     }
@@ -88,7 +104,10 @@ export class CallRecord {
     if (refusal !== null) throw refusal;
   }
 
-  /** Gives the refusal of a caller that has no room left in the log, and counts it among the refusals. */
+  /**
+   * Returns an error if the caller has used up its quota of the access log, and records that
+   * refusal. Otherwise returns null.
+   */
   #noRoom(): EvenkeelError | null {
     const { accessLog, authority } = this.#deps;
     if (!authority.state.isInForce) return null;
@@ -97,19 +116,28 @@ export class CallRecord {
     return refusal;
   }
 
-  /** A server that knows nobody's name keeps no log. */
+  /**
+   * Whether this server keeps an access log. Without TLS or enforced rights, callers have no names
+   * to log.
+   */
   get #isKept(): boolean {
     return this.#deps.hasTls || this.#deps.authority.state.isInForce;
   }
 
-  /** Until rights are in force, everybody has all roles. */
+  /**
+   * Whether the caller has an administrative or compliance role. True for all until rights are
+   * enforced.
+   */
   get #isStaff(): boolean {
     const { authority } = this.#deps;
     const { roles } = authority.rightsOf(this.#caller.name, this.#caller.groups);
     return !authority.state.isInForce || STAFF_ROLES.some((role) => roles.has(role));
   }
 
-  /** An operator, auditor or administrator has asked what everybody may. */
+  /**
+   * Whether an operator, auditor or administrator made a call that is open to any named caller.
+   * Such calls are logged too.
+   */
   get #isQuestionOfStaff(): boolean {
     const { who, isRepeat } = this.#caller.rule;
     if (isRepeat || !who.includes('named')) return false;
@@ -125,7 +153,10 @@ export class CallRecord {
 }
 
 const REFUSALS = [status.UNAUTHENTICATED, status.PERMISSION_DENIED];
-/** A larger request may have too many values to decode, so it is checked first. */
+/**
+ * Largest request that is decoded for the log without validation. A larger one may contain too many
+ * values to decode cheaply.
+ */
 const UNCHECKED_BYTES_MAX = 4 << 10;
 
 function textOf(schema: DescMessage, request: Buffer): string {

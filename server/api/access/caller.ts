@@ -14,39 +14,55 @@ import { refusal } from './refusals.ts';
 import type { Rule } from './rules.ts';
 import { expired, type Token, type Tokens } from './tokens.ts';
 
-/** All callers of a server are judged by this. */
+/** The server-wide state that a `Caller` is authenticated and authorized against. */
 export interface CallerDeps {
   readonly authority: Authority;
-  /** A server that takes no tokens has null here. */
+  /** The identity providers whose tokens are accepted. Null if the server accepts no tokens. */
   readonly issuers: Issuers | null;
-  /** Nothing tells a server from a client then, unless it uses TLS. */
+  /**
+   * Whether peers may connect without TLS. If so, any plaintext caller is accepted as a server,
+   * because nothing distinguishes it from a client.
+   */
   readonly peersMaySpeakPlaintext: boolean;
   readonly gateway: LedgerGateway;
   readonly isInside: IsInside;
 }
 
-/** Whoever has made one call, and what they may do by now. A caller who was refused stays so. */
+/**
+ * The identity and current rights of the client behind one call. A refusal is final for that call.
+ */
 export class Caller {
   readonly line: ConnectionInfo;
   readonly rule: Rule;
-  /** Ends the call when its caller is refused later on. A handler may put its own way here. */
+  /** Ends the call if its caller is refused after it began. A handler may replace this callback. */
   onRefused: (error: EvenkeelError) => void = () => {};
-  /** A handler tells the access log here what the call is about, if its request doesn't show that. */
+  /**
+   * Extra text for the call's access-log line. A handler sets it if the request doesn't show what
+   * the call is about.
+   */
   subject = '';
-  /** Gives the access log a line about a part of the call. It rejects as `CallRecord.begin` does. */
+  /**
+   * Writes an access-log line about one part of the call. Rejects with `access_log_failed` if
+   * rights are enforced and the line can't be written.
+   */
   writeLine: (detail: string, outcome: string) => Promise<void> = () => Promise.resolve();
-  /** A handler notes here when it has begun with the request, by `performance.now`. */
+  /** When the handler began work on the request, by `performance.now()`. Null until then. */
   begunMs: number | null = null;
-  /** The size of the request as it was sent, or of a stream's last message. A refusal costs so much. */
+  /**
+   * Wire size of the request, or of a stream's latest message. A refusal is charged by this size.
+   */
   requestBytes = 0;
-  /** Notes the size of a body or message, and throws `overloaded` if it must be refused unread. */
+  /**
+   * Records the size of a body or message before it is decoded. Throws `overloaded` if it is large
+   * and too many of the caller's large requests were refused recently.
+   */
   willRead: (bytes: number) => void = () => {};
-  /** A stream tells here how long each of its parts has taken. */
+  /** Records the latency of a unary call, or of one request within a stream. */
   timed: (part: TimedRequest) => void = () => {};
   readonly #deps: CallerDeps;
   #name: string;
   #token: Token | null = null;
-  /** The provider that has signed `#token`. */
+  /** The verifier for the identity provider that signed `#token`. */
   #issuer: Tokens | null = null;
   #judgedBy: AccessState | null = null;
   #refusal: EvenkeelError | null = null;
@@ -60,7 +76,7 @@ export class Caller {
     this.#name = nameOf(line);
   }
 
-  /** The name is empty if the caller has none. */
+  /** The authenticated name, such as `cert:ann` or `token:alice`. Empty for an anonymous caller. */
   get name(): string {
     return this.#name;
   }
@@ -69,26 +85,32 @@ export class Caller {
     return this.#token?.groups ?? [];
   }
 
-  /** True if the call is one between servers. */
+  /** Whether the method is open to peers, and the caller counts as a server of this cluster. */
   get isServer(): boolean {
     if (!this.rule.who.includes('server')) return false;
     if (this.line.isEncrypted) return this.line.proof().kind === 'server';
     return this.#deps.peersMaySpeakPlaintext;
   }
 
-  /** The caller had these rights when it was judged last. */
+  /** The rights found by the last `authorize`, without rechecking them. */
   get lastRights(): Rights {
     return this.#rights;
   }
 
-  /** Throws if the caller is refused by now. It is cheap enough for each message of a stream. */
+  /**
+   * Returns the caller's current rights, or throws if it is refused. Cheap enough to call for each
+   * message of a stream.
+   */
   rights(): Rights {
     if (this.#judgedBy !== this.#deps.authority.state) this.judge();
     if (this.#refusal !== null) throw this.#refusal;
     return this.#rights;
   }
 
-  /** Gives the books as far as the caller may see and change them. Throws as `rights` does. */
+  /**
+   * Returns a gateway to the ledger that is restricted to what the caller may read and write.
+   * Throws if the caller is refused.
+   */
   gateway(): LedgerGateway {
     const rights = this.rights();
     if (this.#gateway !== null) return this.#gateway;
@@ -103,10 +125,13 @@ export class Caller {
     return this.#gateway;
   }
 
-  /** Takes the header `authorization`. `judge` tells what has come of it. */
+  /**
+   * Verifies the bearer token in an `authorization` header. It does not reject: the next
+   * `authorize` reports a failure.
+   */
   async showToken(header: string): Promise<void> {
     const { issuers, authority } = this.#deps;
-    // A proxy in front of a cluster without rights may use the header for its own ends.
+    // A proxy in front of a cluster without access control may use the header for its own purposes.
     if (issuers === null && !authority.state.isInForce) return;
     const text = /^bearer +(\S+)$/i.exec(header)?.[1];
     if (!this.line.isEncrypted)
@@ -117,7 +142,10 @@ export class Caller {
     else await this.#checkToken(issuers.of(text), text);
   }
 
-  /** Looks at certificate, token and grants anew, and gives the reason for a refusal or null. */
+  /**
+   * Rechecks the caller's certificate, token and grants. Returns the refusal, or null if the call
+   * may go on.
+   */
   judge(): EvenkeelError | null {
     const { authority } = this.#deps;
     const { state } = authority;
@@ -126,7 +154,7 @@ export class Caller {
     this.#rights = rights;
     this.#judgedBy = state;
     this.#refusal ??= this.#proofRefusal() ?? this.#ruleRefusal();
-    // The token's key may have been withdrawn. The next judgement knows.
+    // The token's signing key may have been withdrawn. The next `authorize` sees the result.
     if (this.#refusal === null && this.#token !== null && !this.#issuer!.isCurrent(this.#token)) {
       void this.#checkToken(this.#issuer!, this.#token.text);
     }
@@ -159,12 +187,14 @@ export class Caller {
     const { authority } = this.#deps;
     const { state, isKnown } = authority;
     const givesAllRights = isKnown && !state.isInForce;
-    // A CA for workloads or for staff signs for many who have nothing to do with this ledger.
+    // A company-wide CA for workloads or staff also signs for many who have no business with this
+    // ledger.
     if (givesAllRights && proof.kind === 'client' && !isOfFirstForms(proof.name)) {
       const { roles } = authority.rightsOf(proof.name);
       if (roles.size === 0) return refusal('unauthenticated', `${proof.name} ${NO_ROLE}`);
     }
-    // Without grants a token would let everybody whom the identity provider knows do everything.
+    // Until rights are enforced, accepting a token would give every user of the identity provider
+    // full access.
     const tokenCounts = this.#token !== null && !givesAllRights;
     if (proof.kind === 'none' && this.line.isEncrypted && !tokenCounts) {
       const token =
@@ -196,7 +226,10 @@ const NO_ROLE =
   'has no role, which a certificate without exactly one common name needs until rights are in force: grant it one, or name it in access.administrators';
 const NO_NAME = 'plaintext from another machine is anonymous: connect with TLS';
 
-/** No grant can be for a server's name. */
+/**
+ * Returns the caller name that a connection proves, or '' if none. No grant can match a server's
+ * name.
+ */
 function nameOf(line: ConnectionInfo): string {
   const proof = line.proof();
   if (proof.kind === 'server') return `server:${proof.id}`;

@@ -7,13 +7,14 @@ import { keyUrl } from './key-source.ts';
 import { TokenKeys } from './token-keys.ts';
 import { Tokens } from './tokens.ts';
 
-/** The identity providers whose tokens a server takes. Each has its own keys and its own names. */
+/** The identity providers whose tokens a server accepts. Each has its own keys and name prefix. */
 export class Issuers {
   readonly all: readonly Tokens[];
 
   /**
-   * Gives null for a server that takes no tokens. Throws `bad_config` or `bad_certificate` for a
-   * file that can't be used. It asks no URL, so that a server starts while its provider is down.
+   * Returns the configured providers, or null if there are none. Throws `bad_config` or
+   * `bad_certificate` for an unusable file. It fetches no URL, so that a server can start while its
+   * provider is down.
    */
   static async open(access: ConfigFields['access'], log: LogLine): Promise<Issuers | null> {
     const all: Tokens[] = [];
@@ -27,7 +28,10 @@ export class Issuers {
     this.all = all;
   }
 
-  /** Gives the issuer that a token claims, unchecked. The first one refuses all that claim none. */
+  /**
+   * Returns the verifier for the token's unverified `iss` claim. If none matches, it returns the
+   * first verifier, which will refuse the token.
+   */
   of(text: string): Tokens {
     const claimed = this.all.length > 1 ? claimedIssuer(text) : undefined;
     return this.all.find(({ issuer }) => issuer === claimed) ?? this.all[0]!;

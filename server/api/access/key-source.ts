@@ -7,9 +7,9 @@ import { Authorities } from '../../system/tls/authorities.ts';
 import { readCertificates } from '../../system/tls/pem.ts';
 import { KEYS_BYTES_MAX, KEYS_FETCH_TIMEOUT_MS } from './limits.ts';
 
-/** The place where an identity provider's JWK set is kept. */
+/** A file or URL from which an identity provider's JWK set is read. */
 export interface KeySource {
-  /** Names the setting and its value in messages. */
+  /** The setting and its value, for messages, such as `tokenKeysFile keys.json`. */
   readonly name: string;
   readonly isRemote: boolean;
   read(signal: AbortSignal): Promise<string>;
@@ -23,7 +23,10 @@ export function keyFile(file: string): KeySource {
   };
 }
 
-/** `caFile` is read for each fetch. Without it the CAs that Node trusts count. */
+/**
+ * Returns a source that fetches a JWK set over HTTPS, trusting the CAs in `caFile` (reread for each
+ * fetch), or else Node's default CAs.
+ */
 export function keyUrl(url: string, caFile?: string): KeySource {
   const read = async (closed: AbortSignal): Promise<string> => {
     const ca = caFile === undefined ? undefined : await readCertificates(caFile);
@@ -33,7 +36,7 @@ export function keyUrl(url: string, caFile?: string): KeySource {
       // A request that waits for a proxy's tunnel ignores the signal, hence the agent's timeout.
       agent: new Agent({ proxyEnv: proxyEnv(), timeout: KEYS_FETCH_TIMEOUT_MS }),
       ...(ca && { ca: new Authorities(ca).pems }),
-      // NODE_TLS_REJECT_UNAUTHORIZED must not let anybody on the way choose the keys.
+      // NODE_TLS_REJECT_UNAUTHORIZED must not let a man in the middle choose the keys.
       rejectUnauthorized: true,
       headers: { accept: 'application/jwk-set+json, application/json', 'user-agent': 'evenkeel' },
       signal,

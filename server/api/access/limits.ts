@@ -1,24 +1,42 @@
-/** Open streams are checked this often for a grant, token or certificate that has ended. */
+/**
+ * Interval at which open streams are rechecked for a revoked grant or an expired token or
+ * certificate.
+ */
 export const RECHECK_MS = 200;
-/** A file with the keys of tokens is read this often, and no URL is asked more often. */
+/**
+ * Interval at which a file of token keys is reread. Also the minimum interval between fetches of a
+ * key URL.
+ */
 export const KEYS_LOOK_MS = 5_000;
-/** Keys are fetched this often while all is well. A key that was withdrawn counts for so long. */
+/**
+ * Interval at which a URL of token keys is fetched while it works. A withdrawn key stays valid
+ * until the next fetch.
+ */
 export const KEYS_FETCH_MS = 60_000;
 export const KEYS_FETCH_TIMEOUT_MS = 5_000;
 export const KEYS_BYTES_MAX = 1 << 20;
-/** The clocks of the identity provider and of this server may differ by this much. */
+/** Tolerated clock skew between the identity provider and this server. */
 export const TOKEN_CLOCK_SECONDS = 60;
-/** The newest tokens that were found good are remembered, for a signature takes some 0.1 ms. */
+/** Size of the cache of verified tokens. Checking a signature takes about 0.1 ms. */
 export const TOKENS_KEPT = 4_096;
-/** Hosts share this many places for new tokens. One that has none waiting always gets one. */
+/**
+ * Capacity of the queue of tokens awaiting verification, shared among client hosts. A host with
+ * nothing queued can always add one.
+ */
 export const TOKEN_CHECKS_WAITING_MAX = 2_048;
-/** Streams that are over their name's transfers a second are looked at this often. */
+/** Interval at which streams that wait for their caller's rate limit are polled. */
 export const ALLOWANCE_LOOK_MS = 10;
 
-/** The log names each loan or deposit of an import, whose calls may have so many. */
+/** Maximum number of loans or deposits in one import call. The access log names each one. */
 export const IMPORT_LOANS_MAX = 512;
 
-/** The slow part of an administrative call goes on for this long after its caller has left. */
+/**
+ * How long a slow administrative operation continues after its caller disconnects, so that a retry
+ * can join it.
+ */
 export const RETRY_AWAITED_MS = 30_000;
-/** While more than so many are under way, one ends as soon as its caller leaves. */
+/**
+ * With more slow administrative operations than this in progress, one is aborted as soon as its
+ * caller disconnects, instead of waiting for a retry.
+ */
 export const TRIES_KEPT_MAX = 16;

@@ -1,5 +1,6 @@
-// What the access log says of a lender's decisions. Draws, repayments and fees are payments, and are
-// left out like all others. No line has an amount or a note: its id leads to them in the books.
+// Describes a lender's decisions for the access log. Draws, repayments and fees are payments, so
+// they are not logged. No line contains an amount or a transfer note: its id leads to them in the
+// books.
 import { type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { RENEWALS } from '../../../bank/interest/deposit-term.ts';
@@ -16,7 +17,10 @@ import { transferFieldsAt } from '../../core/gateway/bank-rights.ts';
 import { IMPORT_LOANS_MAX } from './limits.ts';
 
 const ORDER = ['ledger', 'borrower', 'loan', 'id'];
-/** These calls of the service Bank are logged, each with these fields of its request. */
+/**
+ * The methods of the service `Bank` that go into the access log, each with the request fields to
+ * log.
+ */
 const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   [Bank.method.openAccount, ['ledger', 'customer', 'reopen']],
   [Bank.method.closeAccount, ['ledger', 'customer', 'to']],
@@ -48,12 +52,18 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   ],
   [Bank.method.closeDeposit, ['ledger', 'customer', 'deposit']],
 ]);
-/** The request is not checked yet, and other text might be somebody's name. */
+/**
+ * The only free-form values that are logged. The request is not validated yet, and other text might
+ * be personal data.
+ */
 const NUMBER_OR_DAY = /^[\d.%+-]{1,40}$/;
-/** So many imported loans or deposits fit into the detail of one line. */
+/** Number of imported loans or deposits that fit into one line of the access log. */
 const LOANS_PER_LINE = 16;
 
-/** The bank library books the same decisions as plain transfers, which begin with these codes. */
+/**
+ * Access-log wording for loan decisions, by transfer code. A program that runs the bank library
+ * itself books its decisions as ordinary transfers, which are recognized by these codes.
+ */
 const DECISIONS = new Map<number, string>([
   [TransferCode.newLimit, 'set the limit'],
   [TransferCode.overdraftOrder, 'set the overdraft limit'],
@@ -70,13 +80,19 @@ const DECISIONS = new Map<number, string>([
   [TransferCode.terms, 'set terms'],
   [TransferCode.closed, 'close a day'],
 ]);
-/** On an instalment loan, a correction is the usual order with a day in `userData32`. */
+/**
+ * Access-log wording for transfer codes that are logged only when backdated, which a day in
+ * `userData32` indicates. An instalment loan has no separate codes for such corrections.
+ */
 const WITH_DAY = new Map<number, string>([
   [TransferCode.limit, 'backdate a draw'],
   [TransferCode.instalmentRepayment, 'backdate a repayment'],
 ]);
 
-/** Describes a call of the service Bank in as many lines as it needs, or in none if it is not logged. */
+/**
+ * Returns the access-log details of a call of the service `Bank`, one per line. Empty if the method
+ * is not logged.
+ */
 export function detailsOfBankCall(method: DescMethod, request: Buffer): string[] {
   const names = LOGGED_FIELDS.get(method);
   if (names === undefined) return [];
@@ -98,7 +114,10 @@ export function detailsOfBankCall(method: DescMethod, request: Buffer): string[]
   });
 }
 
-/** Counts an import's items without the cost of decoding them. `ledgerOf` has checked the tags. */
+/**
+ * Throws if an import has too many loans or deposits, counting them without decoding them. The
+ * request's protobuf tags must have been validated, as `ledgerOf` does.
+ */
 function checkListLength({ input }: DescMethod, request: Buffer): void {
   const list = input.field.loans ?? input.field.deposits;
   if (list === undefined) return;
@@ -128,7 +147,10 @@ function shown(fields: object, names: readonly string[]): object {
   return Object.fromEntries(kept);
 }
 
-/** The bank takes a rate in many spellings, and none may hide it from the log. */
+/**
+ * Normalizes a rate for the access log, or returns '?' if it is invalid. The bank accepts many
+ * spellings, and none may hide a rate from the log.
+ */
 function rateShown(text: string): string {
   try {
     return formatRate(parseRate('rate', text));
@@ -137,7 +159,10 @@ function rateShown(text: string): string {
   }
 }
 
-/** Describes a transfer that books such a decision, or gives null. */
+/**
+ * Returns the access-log detail for a transfer that books a loan decision, such as a write-off.
+ * Returns null for other transfers, and if the caller may not book it.
+ */
 export function detailOfLoanTransfer(
   records: Uint32Array,
   at: number,
@@ -154,11 +179,11 @@ export function detailOfLoanTransfer(
   if (what === undefined) return null;
   const transfer = transferFieldsAt(records, at);
   const { id, ledger, flags, debitAccountId, creditAccountId } = transfer;
-  // The library asks whether an id is taken by a transfer that the ledger never books.
+  // The bank library probes whether an id is taken with an invalid transfer, which is never booked.
   const isProbe = records[at + TransferWord.timeout] !== 0 && (flags & TransferFlag.pending) === 0;
   const mayBook = rights.writes.has(ledger, endOf(debitAccountId)) && !isBarred(rights, ledger);
   if (isProbe || !mayBook || !isBanksTransfer(transfer)) return null;
-  // The institution's own accounts have the highest parties.
+  // The bank's internal accounts have the highest parties, so the lower id is the borrower's.
   const party = (debitAccountId < creditAccountId ? debitAccountId : creditAccountId) >> 64n;
   const borrower = party === SPREAD_PARTY ? '' : `, borrower ${party}`;
   return `${what} by transfer ${id}: ledger ${ledger}${borrower}`;

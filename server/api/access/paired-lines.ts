@@ -1,15 +1,24 @@
 import type { Caller } from './caller.ts';
 
-/** So many lines share a sync. The log takes only WRITES_WAITING_MAX at once from a caller. */
+/**
+ * Number of access-log lines that are written together and share a sync. The log queues at most
+ * WRITES_WAITING_MAX per caller.
+ */
 const LINES_TOGETHER = 128;
 
-/** Gives each decision of a call a `begun` line in the access log, and then one with its outcome. */
+/**
+ * Logs each decision of a call twice in the access log: a `begun` line before it runs, and a line
+ * with its outcome afterwards.
+ */
 export class PairedLines {
-  /** Rejects with `access_log_failed` unless all `begun` lines are on disk. */
+  /** Resolves once all `begun` lines are written, or rejects with `access_log_failed`. */
   readonly begun: Promise<void>;
   readonly #caller: Caller;
   readonly #details: readonly string[];
-  /** Only these get an outcome, so that a caller without room in the log adds nothing to it. */
+  /**
+   * Indexes of the details whose `begun` line was written. Only these get an outcome line, so that
+   * a caller over its quota adds nothing to the log.
+   */
   readonly #written: number[] = [];
 
   constructor(caller: Caller, details: readonly string[]) {
@@ -21,7 +30,10 @@ export class PairedLines {
     });
   }
 
-  /** Never rejects: what was done can't be refused any more, and the log tells of its own failure. */
+  /**
+   * Writes the outcome lines. Never rejects: it is too late to refuse the call, and the log reports
+   * its own failures.
+   */
   async end(outcomeOf: (index: number) => string): Promise<void> {
     await this.begun.catch(() => {});
     await inGroups(this.#written, (i) =>
@@ -30,7 +42,10 @@ export class PairedLines {
   }
 }
 
-/** The log may take only a part of a group, so a failure waits for the rest. */
+/**
+ * Calls `write` for each index, LINES_TOGETHER at a time. After a failure it waits for the rest of
+ * the group before rejecting, because the log may accept only some of it.
+ */
 async function inGroups(
   indexes: readonly number[],
   write: (index: number) => Promise<void>,

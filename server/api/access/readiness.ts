@@ -2,7 +2,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { addressesOf, isLoopback } from '../../system/config/checks.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 
-/** What a server says of itself before rights are written, or put in force. */
+/** The security settings that each server reports before rights are first changed or enforced. */
 export interface Readiness {
   readonly serverId: number;
   readonly speaksPlaintextBeyondLoopback: boolean;
@@ -21,7 +21,10 @@ export function readinessOf(config: ServerConfig): Readiness {
   };
 }
 
-/** Rejects unless this very server has answered. */
+/**
+ * Awaits a server's reply. Rejects with `servers_not_ready` if it fails or comes from another
+ * server than `id`.
+ */
 export async function heardFrom(id: number, asked: Promise<Readiness>): Promise<Readiness> {
   const readiness = await asked.catch((error: Error) => {
     throw notReady(`server ${id} doesn't answer (${error.message}): start it, or remove it`);
@@ -32,7 +35,10 @@ export async function heardFrom(id: number, asked: Promise<Readiness>): Promise<
   );
 }
 
-/** Throws `servers_not_ready` if rights could be got round, or could lock everybody out. */
+/**
+ * Throws `servers_not_ready` if some server's settings would let callers bypass rights, or could
+ * lock everybody out.
+ */
 export function assertReady(servers: readonly Readiness[]): void {
   const reasons = servers.flatMap(({ serverId, speaksPlaintextBeyondLoopback, administrators }) => [
     ...(speaksPlaintextBeyondLoopback

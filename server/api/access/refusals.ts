@@ -8,19 +8,25 @@ const CODES = [
   'certificate_lapsed',
 ] as const;
 
-/** A caller is always refused before anything of its request is begun. */
+/**
+ * Creates an authentication or authorization error. It is flagged `nothingDone`, because callers
+ * are refused before any work begins.
+ */
 export function refusal(code: (typeof CODES)[number], text: string): EvenkeelError {
   return new EvenkeelError(code, `${code}: ${text}`, { nothingDone: true });
 }
 
-/** No key of this server fits the token. Another server may have newer keys. */
+/** None of this server's keys verifies the token. Another server may have newer keys. */
 export class UnknownKeyError extends EvenkeelError {
   constructor(text: string) {
     super('unauthenticated', `unauthenticated: ${text}`, { nothingDone: true });
   }
 }
 
-/** Tells whether the error is about who has asked, or about recording that. Clients treat both alike. */
+/**
+ * Whether the error is a failure of authentication, authorization or the access log. Clients treat
+ * these alike.
+ */
 export function isRefusal(error: unknown): error is EvenkeelError {
   if (!(error instanceof EvenkeelError)) return false;
   return error.code === 'access_log_failed' || CODES.some((code) => code === error.code);

@@ -7,24 +7,34 @@ import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import type { Role } from '../../core/access/grant.ts';
 
-/** `anybody` needs nothing, `named` a name, and `server` must be a member of the cluster. */
+/**
+ * Who may call a method: holders of a role, `anybody` (no credential), any authenticated caller
+ * (`named`), or a `server` of this cluster.
+ */
 export type Who = Role | 'anybody' | 'named' | 'server';
 
+/** Who may call one API method, and whether its calls go into the access log. */
 export interface Rule {
-  /** People know the method by this name, such as Cluster/AddServer. */
+  /** The method's name in logs and messages, such as Cluster/AddServer. */
   readonly call: string;
-  /** Any one of these may call it. */
+  /** The callers that may use the method. One match suffices. */
   readonly who: readonly Who[];
-  /** The schema of its request, if it is one of Evenkeel's services. */
+  /** The request's schema. Set only for Evenkeel's own services. */
   readonly input?: DescMessage;
-  /** Only an administrative call has this: its request goes into the access log. */
+  /**
+   * The schema with which the request is written to the access log. Set only for administrative
+   * calls.
+   */
   readonly logged?: DescMessage;
-  /** The caller has made this call a short while ago, so only a refusal is logged. */
+  /** Set for a console poll that was logged recently, so that only a refusal is logged again. */
   readonly isRepeat?: true;
 }
 
 export const ADMINISTRATIVE_ROLES: readonly Role[] = ['operator', 'auditor', 'administrator'];
-/** The calls of these roles may use all of the access log. */
+/**
+ * The roles that may use the access log's whole capacity, including the part reserved for
+ * administration.
+ */
 export const STAFF_ROLES: readonly Role[] = [...ADMINISTRATIVE_ROLES, 'compliance'];
 
 const RULES: ReadonlyMap<string, Rule> = new Map([
@@ -67,7 +77,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     importLoan: ['lender', 'writer'],
     importLoans: ['lender', 'writer'],
     importDeposits: ['lender', 'writer'],
-    // It needs the role operator too.
+    // Also requires the role operator.
     openInstitution: ['lender', 'writer'],
     closeDay: ['lender', 'writer'],
     workDays: ['lender', 'writer'],
@@ -148,27 +158,36 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
   standard('grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo', 'named'),
 ]);
 
-/** Scrapes of the port for metrics are judged by this rule. */
+/** The access rule for Prometheus scrapes. */
 export const SCRAPE_RULE: Rule = { call: 'GET /metrics', who: ['named'] };
 
-/** The OpenAPI document says what gRPC's reflection does. */
+/**
+ * The access rule for the OpenAPI document. It matches gRPC reflection, which reveals the same
+ * information.
+ */
 export const OPENAPI_RULE: Rule = { call: 'GET /openapi.json', who: ['named'] };
 
-/** A console polls these three. They show what `/metrics`, GetTopology and GetCheckpoint do. */
+/**
+ * The access rule for the console's poll of live metrics, which reveals what `/metrics` and
+ * GetTopology do.
+ */
 export const FIGURES_RULE: Rule = { call: 'Console/GetFigures', who: ['named'] };
 export const HISTORY_RULE: Rule = { ...FIGURES_RULE, call: 'Console/GetHistory' };
+/** The access rule for the console's poll of audit checkpoints. It mirrors Audit/GetCheckpoint. */
 export const CHECKPOINTS_RULE: Rule = {
   call: 'Console/GetCheckpoints',
   who: ['auditor'],
   logged: Audit.method.getCheckpoint.input,
 };
 
-/** Nobody may call a method without a row. */
+/**
+ * Returns the access rule for a gRPC method path. A method without a rule is denied to everybody.
+ */
 export function ruleOf(path: string): Rule {
   return RULES.get(path) ?? { call: path, who: [] };
 }
 
-/** Lists the methods that a role opens, by the names that people know them by. */
+/** Returns the methods that a role may call, by names such as Cluster/AddServer. */
 export function callsOf(role: Role): string[] {
   return [...RULES.values()].filter(({ who }) => who.includes(role)).map(({ call }) => call);
 }

@@ -6,10 +6,10 @@ import type { LogLine } from '../../core/log-line.ts';
 import { type KeySource, keyFile } from './key-source.ts';
 import { KEYS_FETCH_MS, KEYS_LOOK_MS } from './limits.ts';
 
-/** RFC 7518 forbids shorter RSA keys. */
+/** Minimum RSA key length, from RFC 7518. */
 const RSA_BITS_MIN = 2_048;
 
-/** The public keys of one identity provider, which may change while the server runs. */
+/** The public keys (JWK set) of one identity provider, reloaded while the server runs. */
 export class TokenKeys {
   readonly #source: KeySource;
   readonly #log: LogLine;
@@ -18,11 +18,11 @@ export class TokenKeys {
   #keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] });
   #problem = '';
   #looking: Promise<void> | null = null;
-  /** The last read ended at this time of `performance.now()`. */
+  /** When the last read of the keys ended, by `performance.now()`. */
   #lookedMs = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
 
-  /** Throws `bad_config` if the file holds no set of public keys. */
+  /** Loads the keys from a file. Throws `bad_config` if it contains no set of public keys. */
   static async open(file: string, log: LogLine): Promise<TokenKeys> {
     const keys = new TokenKeys(keyFile(file), log);
     try {
@@ -33,23 +33,28 @@ export class TokenKeys {
     return keys;
   }
 
-  /** There are no keys until the first look has found some. */
+  /** Starts with no keys, until the first successful `reload`. */
   constructor(source: KeySource, log: LogLine) {
     this.#source = source;
     this.#log = log;
   }
 
-  /** This is another object whenever the keys have changed. */
+  /**
+   * The current key set. It is a new object after each change, so identity reveals a key rotation.
+   */
   get current(): JWTVerifyGetKey {
     return this.#keys;
   }
 
-  /** Says why the last look has failed. It is empty if all is well. */
+  /** Why the last reload of the keys failed, or '' if it succeeded. */
   get problem(): string {
     return this.#problem;
   }
 
-  /** Reads the source. The keys in use stay if it is gone, wrong or half written. */
+  /**
+   * Rereads the keys. The previous keys stay in use if the source is missing, invalid or half
+   * written.
+   */
   look(): Promise<void> {
     this.#looking ??= this.#look().finally(() => {
       this.#looking = null;
@@ -59,15 +64,17 @@ export class TokenKeys {
   }
 
   /**
-   * Call this when no key fits a token, which may be the first of a new key. Anybody can send such
-   * tokens, so they cause one fetch in KEYS_LOOK_MS at most.
+   * Refetches a remote key set after a token matched no key, because the provider may have rotated
+   * its keys. Limited to one fetch per KEYS_POLL_MS, because anybody can send such tokens.
    */
   async lookForNewKey(): Promise<void> {
     const isAllowed = this.#looking !== null || this.#ageMs >= KEYS_LOOK_MS;
     if (this.#source.isRemote && isAllowed) await this.look();
   }
 
-  /** Looks now, and regularly until `close`. Reads of a source that hangs don't pile up. */
+  /**
+   * Reloads the keys now, and periodically until `close`. Reads of a hanging source don't pile up.
+   */
   watch(): void {
     const tick = () => {
       const isFresh = this.#source.isRemote && this.#problem === '' && this.#ageMs < KEYS_FETCH_MS;
@@ -127,7 +134,7 @@ function keysOf(text: string): JWK[] {
     set = parseJson(text) as JSONWebKeySet;
   } catch (error) {
     if (error instanceof RangeError) throw error;
-    // The parser's own text quotes the file, which may be a secret that was put here by mistake.
+    // The parser's message quotes the file, which may be a secret that was put here by mistake.
     throw new Error('it is not JSON');
   }
   const { keys } = createLocalJWKSet(set).jwks();

@@ -1,12 +1,15 @@
 import type { JWTVerifyResult } from 'jose';
 import type { IssuerSettings } from '../../system/config/issuers.ts';
 
-/** Most providers don't mark access tokens as RFC 9068 asks. SPIFFE allows `JOSE`. */
+/**
+ * The `typ` headers accepted by default. Most providers don't mark access tokens as RFC 9068
+ * requires, and SPIFFE allows `JOSE`.
+ */
 const USUAL_TYPES = ['at+jwt', 'jwt', 'jose'];
 
 /**
- * A provider signs other JWTs than access tokens with the same key, issuer and audience. Gives null
- * unless this is one of them, and else continues a sentence that begins with "the token".
+ * Returns null for an access token, or else a reason that continues "the token …". Providers sign
+ * ID, refresh and logout tokens with the same key, issuer and audience.
  */
 export function kindProblem(
   { protectedHeader: { typ }, payload }: JWTVerifyResult,
@@ -17,7 +20,7 @@ export function kindProblem(
     return `is not an access token, because its header's typ is not ${tokenType ?? 'at+jwt or JWT'}`;
   }
   if ('events' in payload) return 'is a logout or security event token, not an access token';
-  // Keycloak says the kind in the claim `typ`, and Amazon Cognito in `token_use`.
+  // Keycloak puts the kind in the claim `typ`, and Amazon Cognito in `token_use`.
   const said = payload.typ ?? payload.token_use;
   const kind = typeof said === 'string' ? said.toLowerCase() : '';
   if (kind === 'refresh' || kind === 'offline') return 'is a refresh token, not an access token';
@@ -25,7 +28,10 @@ export function kindProblem(
   return isId && allowIdTokens !== true ? 'is an ID token, not an access token' : null;
 }
 
-/** RFC 7515, section 4.1.9: case doesn't count, and `application/` may be left out. */
+/**
+ * Normalizes a `typ` header by RFC 7515, section 4.1.9: case is ignored, and `application/` is
+ * optional.
+ */
 function mediaType(typ: unknown): string {
   return typeof typ === 'string' ? typ.toLowerCase().replace(/^application\//, '') : '';
 }

@@ -15,32 +15,39 @@ import { refusal, UnknownKeyError } from './refusals.ts';
 import type { TokenKeys } from './token-keys.ts';
 import { kindProblem } from './token-kind.ts';
 
-/** All are asymmetric: with HMAC anybody could sign by the public key. */
+/**
+ * The accepted JWT algorithms. All are asymmetric: with HMAC, anybody could sign using the public
+ * key as the secret.
+ */
 const ALGORITHMS = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ];
 
-/** A token that was found good. */
+/** A JWT whose signature and claims have been verified. */
 export interface Token {
   readonly text: string;
   readonly name: string;
-  /** Grants know its groups by these names, such as `group:tellers`. */
+  /** The token's groups as grants name them, such as `group:tellers`. */
   readonly groups: readonly string[];
-  /** The token counts until this time, in ms since 1970, with the allowance for clocks. */
+  /** When the token expires, in ms since 1970, including the tolerance for clock skew. */
   readonly untilMs: number;
-  /** The token counts only with the certificate that has this thumbprint, if it is not null. */
+  /**
+   * Thumbprint of the client certificate that the token is bound to (RFC 8705), or null if it is
+   * unbound.
+   */
   readonly boundTo: string | null;
+  /** The key set that verified the token. */
   readonly checkedBy: JWTVerifyGetKey;
 }
 
-/** The tokens of one host that wait for their check. */
+/** The tokens from one client host that await verification. */
 interface HostQueue {
   count: number;
   last: Promise<unknown>;
 }
 
-/** Checks the JWTs of one identity provider. */
+/** Verifies the JWTs of one identity provider, and caches the valid ones. */
 export class Tokens {
   readonly keys: TokenKeys;
   readonly issuer: string;
@@ -49,7 +56,10 @@ export class Tokens {
   readonly #good = new Map<string, Token>();
   readonly #waiting = new Map<string, Promise<Token>>();
   readonly #byHost = new Map<string, HostQueue>();
-  /** Signatures are checked one by one, for the threads that do it also do a part of the log's work. */
+  /**
+   * Tail of the verification queue. Signatures are checked one at a time, because the write-ahead
+   * log needs the same thread pool.
+   */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(keys: TokenKeys, issuer: string, audience: string, settings: IssuerSettings = {}) {
@@ -65,18 +75,19 @@ export class Tokens {
     };
   }
 
-  /** False if the keys have changed since the token was checked. */
+  /** Whether the provider's keys are unchanged since the token was verified. */
   isCurrent(token: Token): boolean {
     return token.checkedBy === this.keys.current;
   }
 
   /**
-   * Rejects with `unauthenticated`, `token_expired` or `overloaded`. A token that is known from
-   * before may have expired since: `untilMs` tells. `thumbprint` is that of the caller's certificate.
+   * Verifies a token sent from `host` over a connection whose client certificate has `thumbprint`.
+   * Rejects with `unauthenticated`, `token_expired` or `overloaded`. A cached token may have
+   * expired, so callers must check `untilMs`.
    */
   async check(text: string, host: string, thumbprint?: string): Promise<Token> {
     const keys = this.keys.current;
-    // The wait for the provider is outside the queue, so that it holds up no other token.
+    // The keys are refetched outside the queue, so that the wait delays no other token.
     const token = await this.#checked(text, host).catch(async (error: unknown) => {
       if (!(error instanceof UnknownKeyError)) throw error;
       await this.keys.lookForNewKey();
@@ -98,8 +109,9 @@ export class Tokens {
   }
 
   /**
-   * Anybody can send tokens, so hosts share the room and take turns. Else a flood of bad ones would
-   * lock out each caller as soon as it needs a new token.
+   * Queues a token for verification. Client hosts share the queue fairly and are served round
+   * robin, because a flood of bad tokens would otherwise lock out every caller that needs a new
+   * one.
    */
   #enqueue(text: string, host: string): void {
     const queue = this.#byHost.get(host) ?? { count: 0, last: Promise.resolve() };
@@ -140,7 +152,10 @@ export class Tokens {
     return token;
   }
 
-  /** No other claim stands in for a missing one, for its value may be somebody else's name. */
+  /**
+   * Returns the caller name from the configured claim. There is no fallback claim, because its
+   * value could be somebody else's name.
+   */
   #nameOf(claims: JWTPayload): string {
     const { tokenNameClaim: claim = 'sub' } = this.#settings;
     const what = claim === 'sub' ? 'subject (sub)' : `claim ${claim}`;
@@ -156,7 +171,10 @@ export class Tokens {
     return name;
   }
 
-  /** Some providers give a single group as a text. A claim of any other form gives none. */
+  /**
+   * Returns the token's groups with their prefix. The claim may be a list or a single string; any
+   * other form yields none.
+   */
   #groupsOf(claims: JWTPayload): string[] {
     const listed = new Set([claims[this.#settings.tokenGroupsClaim ?? 'groups']].flat());
     const prefix = tokenPrefix(this.#settings, 'group');
@@ -172,7 +190,7 @@ export class Tokens {
       return bad('is not a JWT');
     }
     if (!(error instanceof errors.JWTClaimValidationFailed)) {
-      // A provider may name no key, or give a new key the `kid` of the old one.
+      // A provider may omit the `kid`, or reuse the old key's `kid` for a new key.
       return new UnknownKeyError(
         `the token is not signed by a key of ${this.issuer} that this server has: get another from the identity provider, or see in 'evenkeel status' whether its keys can be read`,
       );
@@ -197,8 +215,9 @@ function bad(why: string): EvenkeelError {
 }
 
 /**
- * Gives the certificate's thumbprint of RFC 8705, section 3.1. No other kind of binding can be
- * checked here, and to ignore one would let a stolen token work.
+ * Returns the thumbprint of the certificate that a token is bound to (RFC 8705, section 3.1), or
+ * null. Throws for any other binding: it can't be checked here, and ignoring it would let a stolen
+ * token work.
  */
 function bindingOf({ cnf }: JWTPayload): string | null {
   if (cnf === undefined) return null;
@@ -207,7 +226,10 @@ function bindingOf({ cnf }: JWTPayload): string | null {
   throw bad('is bound (cnf) to something else than a certificate (x5t#S256), such as a DPoP key');
 }
 
-/** Several keys fit a token that names none, as while the provider changes its key. */
+/**
+ * Verifies a JWT against each matching key. Several match a token without a `kid`, for example
+ * during a key rotation.
+ */
 async function verified(
   text: string,
   keys: JWTVerifyGetKey,

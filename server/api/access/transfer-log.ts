@@ -15,9 +15,10 @@ const STATUS_NAMES = new Map<number, string>(
 );
 
 /**
- * Calls `create` for a request of transfers. Each one that sets or lifts a block, or books a decision
- * on a loan, is first written to the access log, and again with its outcome, like an administrative
- * call. The lines have no note. `partial` gives the results that a bundle has had before its end.
+ * Runs `create` for a request of transfers, and logs the sensitive ones in the access log: those
+ * that set or lift an account block (freeze), or book a loan decision. Each gets a line before the
+ * request starts and one with its outcome, without its note. `partial` returns the results that a
+ * coalesced request has produced so far.
  */
 export function withDecisionsLogged(
   caller: Caller,
@@ -51,7 +52,7 @@ export function withDecisionsLogged(
   };
   const finish: GatewayDone = (error, results) => {
     if (hasEnded) return;
-    // A transfer of a bundle may have no result yet, and is then sent and logged again.
+    // A transfer of a coalesced request may have no result yet. It is then sent and logged again.
     end(error === null ? results : partial(), error?.code ?? 'repeated');
     done(error, results);
   };

@@ -8,14 +8,19 @@ interface Try {
 }
 
 /**
- * Lets the retry of a slow call join its first try, so that work which outlasts a client's timeout
- * still ends. No result is kept afterwards. Changes of the registry don't belong here: one whose
- * caller has left must not come after what that caller does next.
+ * Deduplicates slow operations (single flight): a client's retry joins the attempt in progress, so
+ * work that outlasts the client's timeout still finishes. Results are not cached.
+ *
+ * Don't use it for registry changes: a change whose caller has disconnected must not be applied
+ * after that caller's next one.
  */
 export class Tries {
   readonly #running = new Map<string, Try>();
 
-  /** `asked` must hold, as JSON, all that the result depends on. Rejects once the caller has `left`. */
+  /**
+   * Runs `work`, or joins the run in progress for an equal `request`, whose JSON must contain
+   * everything that the result depends on. Rejects once `signal` is aborted.
+   */
   async join<T>(
     asked: unknown,
     left: AbortSignal,
@@ -46,7 +51,7 @@ export class Tries {
       if (this.#running.get(key) === one) this.#running.delete(key);
     };
     const one: Try = { result: work(ending.signal).finally(forget), ending, callers: 0 };
-    // Work that is cancelled may never settle.
+    // Cancelled work may never settle.
     ending.signal.addEventListener('abort', forget);
     this.#running.set(key, one);
     return one;

@@ -6,12 +6,15 @@ import { hostAndPort } from '../../system/net/host-and-port.ts';
 type Config = Pick<ServerConfig, 'consoleListen' | 'server' | 'servers'>;
 
 const ANY_HOST = ['0.0.0.0', '::'];
-/** A policy's header takes nothing else as a host, and no other text may get into it. */
+/**
+ * The only form of host:port that may go into a Content-Security-Policy header. It prevents header
+ * injection.
+ */
 const PLAIN_ADDRESS = /^(?:[\w.-]+|\[[\da-f:]+\]):\d{1,5}$/i;
 
 /**
- * Gives the host:port at which the cluster's users reach this server's console. A console on
- * loopback has none if they come from other machines: there the address would lead elsewhere.
+ * Returns the host:port at which users reach this server's web console. Null if there is no
+ * console, or if it listens on loopback while users come from other machines.
  */
 export function consoleAddressOf({ consoleListen, server, servers }: Config): string | null {
   if (consoleListen === undefined) return null;
@@ -22,8 +25,8 @@ export function consoleAddressOf({ consoleListen, server, servers }: Config): st
 }
 
 /**
- * Gives the `consoleListen` or `httpListen` of a server at `to` that is set up like one at `from`. It keeps its
- * distance from the port for users, and stays on loopback, or on all addresses, if it was there.
+ * Derives the `consoleListen` or `httpListen` for a server at address `to` from that of a server at
+ * `from`. It keeps the port's offset from the API port, and keeps a wildcard or loopback-only host.
  */
 export function movedConsole(consoleListen: string, from: string, to: string): string {
   const { host, port } = hostAndPort(consoleListen);
@@ -37,9 +40,9 @@ export function isPlainAddress(address: string): boolean {
 }
 
 /**
- * Tells whether the header `host` of a plaintext request may mean this server. Whoever owns another
- * name can point it here, and their page would then count as the console's own. With TLS the
- * browser holds the name against the certificate.
+ * Whether a plaintext request's `Host` header names this server. This prevents DNS rebinding, in
+ * which a foreign page would count as the console's own. With TLS the browser checks the name
+ * against the certificate.
  */
 export function isOwnHost(header: string, config: Config, listen = config.consoleListen!): boolean {
   const name = URL.parse(`http://${header}`)?.hostname.replace(/^\[(.*)\]$/, '$1');
@@ -49,7 +52,9 @@ export function isOwnHost(header: string, config: Config, listen = config.consol
   return isIP(name) !== 0 || names.includes(name);
 }
 
-/** Lists the origins under which a browser may know the console at this address. */
+/**
+ * Returns the browser origins of the console at this address. `localhost` and 127.0.0.1 yield both.
+ */
 export function originsOf(scheme: string, address: string): string[] {
   const { host, port } = hostAndPort(address);
   const isUsualLoopback = host === 'localhost' || host === '127.0.0.1';

@@ -8,18 +8,30 @@ import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
 import type { ConsoleCall } from './calls.ts';
 import { LOGGED_POLLS_KEPT, POLL_LOGGED_MS, REQUEST_BYTES_MAX } from './limits.ts';
 
-/** No form of another site can send this type, and no script without asking first. */
+/**
+ * The required content type. It prevents CSRF: no form can send it, and a cross-origin script needs
+ * a preflight.
+ */
 const PROTOBUF = 'application/protobuf';
 const JSON_TYPE = 'application/json';
 
-/** After these only another connection can help: with another certificate, or within a limit. */
+/**
+ * Statuses after which the connection is closed, because only a new one can help: with another
+ * certificate, or within a connection limit.
+ */
 const CLOSING = [status.UNAUTHENTICATED, status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
 
-/** Takes a browser's calls through the gate of the users' port, with the browser's own credential. */
+/**
+ * Serves the web console's API calls. They pass the same authorization as gRPC calls, with the
+ * browser's own credential.
+ */
 export class Api {
   readonly #gate: Gate;
   readonly #calls: ReadonlyMap<string, ConsoleCall>;
-  /** The access log has each of these polls from this time. The oldest comes first. */
+  /**
+   * When each viewer's poll was last written to the access log, by a hash of call and credential.
+   * Oldest first.
+   */
   readonly #loggedMs = new Map<string, number>();
 
   constructor(gate: Gate, calls: ReadonlyMap<string, ConsoleCall>) {
@@ -76,7 +88,10 @@ export class Api {
 
 const INVALID = 'invalid_argument';
 
-/** Refuses a request whose body is not read, so its connection ends. */
+/**
+ * Builds a JSON error response. By default it closes the connection, because the request's body may
+ * be unread.
+ */
 export function refusal(
   httpStatus: number,
   code: string,

@@ -21,7 +21,7 @@ import { type Report, toReportedStatus } from '../services/unary.ts';
 import { CHECKPOINTS_KEPT_MS, FIGURES_KEPT_MS } from './limits.ts';
 import type { Recorder } from './recorder.ts';
 
-/** A browser can make these calls of the API, and no others. All of them only read. */
+/** The allowlist of API methods that the web console may call. All are read-only. */
 const READS = [
   Ledger.method.lookupAccounts,
   Ledger.method.lookupTransfers,
@@ -49,7 +49,10 @@ type Handler = handleUnaryCall<Buffer, Buffer>;
 export interface ConsoleCall {
   readonly rule: Rule;
   readonly handler: Handler;
-  /** A page repeats this call for as long as it is open. The answer is JSON, and not protobuf. */
+  /**
+   * Whether the console page polls this call while it is open. The response is then JSON, not
+   * protobuf.
+   */
   readonly isPolled: boolean;
 }
 
@@ -61,7 +64,7 @@ export interface CallsDeps {
   readonly onDefect: Report;
 }
 
-/** Gives all calls of the console by their names, such as Ledger/LookupAccounts. */
+/** Returns all calls of the web console by name, such as Ledger/LookupAccounts. */
 export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> {
   const reads = READS.map((method): ConsoleCall => {
     const handler = deps.services.handlerOf(method);
@@ -101,7 +104,10 @@ export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> 
   return new Map(all.map((call) => [call.rule.call, call]));
 }
 
-/** A trial balance without an epoch seals a new one, and each unit then forgets its oldest. */
+/**
+ * Wraps the trial balance handler to refuse epoch 0. That would take a new snapshot of all units
+ * and drop their oldest one, and the console must only read.
+ */
 function withoutNewEpoch(handler: Handler, report: Report): Handler {
   return (call, reply) => {
     try {
@@ -132,7 +138,10 @@ function viewerOf(caller: Caller): Viewer {
   };
 }
 
-/** Asks for one log at a time, so that the audit log's own work never waits behind hundreds. */
+/**
+ * Collects the latest signed checkpoint of each audit log. It requests one at a time, so that the
+ * audit thread's own work never queues behind hundreds.
+ */
 async function checkpointsOf(audit: Audit | null): Promise<CheckpointsAnswer> {
   const found: CheckpointsAnswer[number][] = [];
   for (const { log } of audit?.progress ?? []) {
@@ -142,7 +151,10 @@ async function checkpointsOf(audit: Audit | null): Promise<CheckpointsAnswer> {
   return found;
 }
 
-/** Gives all callers the same text while it is being made, and for `keptMs` afterwards. */
+/**
+ * Memoizes `make`: all callers share one result while it is being computed, and for `keptMs`
+ * afterwards.
+ */
 function kept(keptMs: number, make: () => Promise<string>): () => Promise<string> {
   let text: Promise<string>;
   let untilMs = 0;

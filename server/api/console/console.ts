@@ -19,7 +19,10 @@ export interface ConsoleDeps extends Omit<CallsDeps, 'figures' | 'recorder'> {
   readonly config: ServerConfig;
   readonly tls: ServerTls | null;
   readonly members: () => readonly (Member & { readonly address: string })[];
-  /** The server asks in its own name for nothing but the addresses of the other consoles. */
+  /**
+   * Fetches a peer's topology under this server's identity. Used only to learn the other consoles'
+   * addresses.
+   */
   readonly askTopology: AskTopology;
   readonly gate: Gate;
   readonly sources: () => Sources;
@@ -45,7 +48,7 @@ const PREFLIGHT: Answer = {
   },
 };
 
-/** Serves the page and its calls. Throws `port_in_use`. */
+/** Starts the web console's HTTP server, for the page and its API calls. Throws `port_in_use`. */
 export async function serveConsole(address: string, deps: ConsoleDeps): Promise<{ close(): void }> {
   const { config, tls, members, onDefect } = deps;
   const directory = new Directory(
@@ -88,7 +91,10 @@ export async function serveConsole(address: string, deps: ConsoleDeps): Promise<
   };
 }
 
-/** Decides whose requests count, and what answers them. */
+/**
+ * Routes the console's HTTP requests to the page, its files or its API, after checking host and
+ * origin.
+ */
 class Site {
   readonly #deps: ConsoleDeps;
   readonly #directory: Directory;
@@ -117,20 +123,24 @@ class Site {
       return withHeaders(text(405, 'GET and HEAD only'), { allow: 'GET, HEAD' });
     }
     const proof = line.proof();
-    // A page that came in plaintext could have been changed on its way.
+    // A page served in plaintext could be modified in transit.
     if (proof.kind === 'refused' && !line.isEncrypted) return text(403, `${proof.why} (https://)`);
     if (path !== '/') return this.#file(path, request);
     await this.#directory.settled();
-    // No browser asks for a page with a token by itself.
+    // A browser never sends a token when it loads a page, so a proxy must have added it.
     const isProxied = line.isEncrypted && /^bearer /i.test(request.headers.authorization ?? '');
     return pageAnswer(schemeOf(line), this.#directory.addresses, isProxied);
   }
 
-  /** A browser shows its certificate, or is `local`, for any site that makes it call. */
+  /**
+   * Serves an API call if it comes from one of the cluster's consoles, or has no `Origin`. The
+   * check prevents CSRF: a browser presents its certificate, or counts as `local`, whichever site
+   * makes it call.
+   */
   async #call(name: string, request: IncomingMessage, line: ConnectionInfo): Promise<Answer> {
     const { origin, host } = request.headers;
     const scheme = schemeOf(line);
-    // A proxy may change the header `host`. The browser's own word holds then, which no page can set.
+    // A proxy may rewrite the header `host`, so trust `sec-fetch-site`, which no page can set.
     const isOwnPage = line.isEncrypted && request.headers['sec-fetch-site'] === 'same-origin';
     if (isOwnPage || origin === undefined || origin === `${scheme}://${host}`) {
       return this.#api.answer(name, request, line);
@@ -167,7 +177,7 @@ function text(status: number, sentence: string): Answer {
   return { status, body: `${sentence}\n`, headers: { connection: 'close' } };
 }
 
-/** The answer's own headers go before these. */
+/** Adds default headers to a response. The response's own headers take precedence. */
 function withHeaders(answer: Answer, headers: Answer['headers']): Answer {
   return { ...answer, headers: { ...headers, ...answer.headers } };
 }

@@ -11,8 +11,8 @@ interface Told {
 }
 
 /**
- * Knows where the other members have their consoles. It asks them ahead of time and remembers, for
- * a page needs the others just when its own server can tell nothing any more.
+ * Caches the addresses of the other servers' web consoles. It polls ahead of time, because a page
+ * needs them exactly when its own server has failed.
  */
 export class Directory {
   readonly #self: number;
@@ -34,12 +34,15 @@ export class Directory {
     return this.#told.get(id)?.address ?? null;
   }
 
-  /** Lists the consoles of all present members. */
+  /** The known console addresses of all current members of the cluster. */
   get addresses(): string[] {
     return this.#members().flatMap(({ id }) => this.addressOf(id) ?? []);
   }
 
-  /** Gives those that have never told a moment to do so. */
+  /**
+   * Polls the members that are due, and waits up to PAGE_WAIT_MS_MAX for those that have never
+   * answered.
+   */
   async settled(): Promise<void> {
     this.#askWhoIsDue();
     const unknown = [...this.#asking].filter(([id]) => !this.#told.has(id));

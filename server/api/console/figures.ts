@@ -10,12 +10,13 @@ import { endingSoon } from '../../system/tls/expiry.ts';
 import type { Figures as Scraped } from '../metrics/metrics.ts';
 import { TROUBLES_MAX } from './limits.ts';
 
-/** The figures are made of what a scrape reads, and of little more. */
+/** The inputs of the console's live metrics: what a Prometheus scrape reads, plus two more. */
 export interface Sources extends Scraped {
   readonly unitOf: (unit: number) => Pick<LedgerUnit, 'machine' | 'transfersApplied'> | undefined;
   readonly writeTimes: readonly number[];
 }
 
+/** Collects the server's current metrics and view of the cluster, which the console page polls. */
 export function figuresOf(sources: Sources, consoleOf: (id: number) => string | null): Figures {
   const { topology, peers } = sources;
   const { promotion } = topology;
@@ -95,7 +96,10 @@ function replicasOf({ topology, audit, unitOf }: Sources): ReplicaFigures[] {
     }));
 }
 
-/** Lists what only this server knows of itself. The page judges what takes several views. */
+/**
+ * Lists the problems that only this server knows about itself. The console page detects those that
+ * need several servers' views.
+ */
 function troublesOf(topology: GetTopologyResponse): string[] {
   const { ailment, units, tls, arbiter } = topology;
   const nameOf = (unit: number, zero: string) => (unit === 0 ? zero : `unit ${unit}`);

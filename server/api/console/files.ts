@@ -4,9 +4,15 @@ import { stripTypeScriptTypes } from 'node:module';
 import { extname } from 'node:path';
 import { CONSOLE_MAIN, CONSOLE_STYLE } from '../../../package/files.ts';
 
-/** A checkout has the page's modules in TypeScript, and the installed package in JavaScript. */
+/**
+ * File extension of the console page's modules: `.ts` in a checkout, `.js` in the installed
+ * package.
+ */
 const ENDING = extname(CONSOLE_MAIN.pathname);
-/** The folders that hold `/console` and `/proto`. Browsers drop a `..` that leads above the root. */
+/**
+ * The folders that contain `/console` and `/proto`. Both are served at the root, which works
+ * because browsers drop a `..` that leads above it.
+ */
 const PARENTS = {
   console: new URL('../', CONSOLE_MAIN),
   proto: new URL('../../', CONSOLE_MAIN),
@@ -15,7 +21,7 @@ const PARENTS = {
 export const MAIN_PATH = `/console/main${ENDING}`;
 export const STYLE_PATH = '/console/style.css';
 
-/** The page imports these libraries by name, and finds them at these paths. */
+/** The console page's import map: the URL path of each library. */
 export const IMPORTS = {
   preact: '/lib/preact.js',
   'preact/hooks': '/lib/preact-hooks.js',
@@ -24,7 +30,10 @@ export const IMPORTS = {
   '@bufbuild/protobuf/codegenv2': '/lib/protobuf/codegenv2/index.js',
 };
 
-/** Names have no dot before their ending, so none leads upwards, or to a test. */
+/**
+ * URL paths of the console's own modules. No dot is allowed before the extension, which excludes
+ * `..` and test files.
+ */
 const OWN_MODULE = /^\/(?:console|proto)(?:\/[a-z\d_-]+)+\.[jt]s$/;
 const PROTOBUF_MODULE = /^\/lib\/protobuf((?:\/[a-z\d_-]+)+\.js)$/;
 
@@ -34,11 +43,11 @@ export interface ServedFile {
   readonly etag: string;
 }
 
-/** Hands out the files of the page. Each is read when it is first asked for, and then kept. */
+/** The console page's static files. Each is read on first use, and then cached. */
 export class PageFiles {
   readonly #files = new Map<string, ServedFile>();
 
-  /** Gives null for a path that is none of the page's. */
+  /** Returns the file for a URL path, or null if the page has no such file. */
   async get(path: string): Promise<ServedFile | null> {
     const known = this.#files.get(path);
     if (known !== undefined) return known;
@@ -68,7 +77,10 @@ function unlessMissing(error: NodeJS.ErrnoException): null {
   throw error;
 }
 
-/** Node warns that this function is experimental, in lines that would break the log's JSON. */
+/**
+ * Strips TypeScript types. It suppresses Node's warning that this is experimental, which would
+ * break the JSON format of the server's log.
+ */
 function withoutTypes(source: string): string {
   const emitWarning = process.emitWarning.bind(process);
   process.emitWarning = () => {};

@@ -1,30 +1,49 @@
-/** A further connection takes the place of the one that has asked nothing for longest. */
+/**
+ * Maximum connections to the console. A new one beyond it evicts the connection that has been idle
+ * longest.
+ */
 export const CONNECTIONS_MAX = 256;
-/** A connection is closed when nothing has passed over it for this long, and its call is ended. */
+/** Idle timeout of a console connection. It also ends a call in progress. */
 export const SILENCE_MS_MAX = 30_000;
-/** A connection that asks more while this many answers are not sent yet is closed. */
+/** Maximum pipelined requests awaiting a response. A connection that exceeds it is closed. */
 export const UNANSWERED_MAX = 2;
-/** The longest request of the page is a page token with a few conditions. */
+/** Maximum size of a console request. The longest is a page token with a few filters. */
 export const REQUEST_BYTES_MAX = 16 << 10;
-/** The access log gets a viewer's poll once in this time, while it is among so many newest ones. */
+/**
+ * Interval at which a viewer's repeated poll is written to the access log, provided it stays among
+ * the LOGGED_POLLS_KEPT newest.
+ */
 export const POLL_LOGGED_MS = 3_600_000;
 export const LOGGED_POLLS_KEPT = 4_096;
 
-/** However many pages are open, a server takes its figures at most once in this time. */
+/**
+ * How long the console's live metrics are cached, so that their cost doesn't grow with the number
+ * of open pages.
+ */
 export const FIGURES_KEPT_MS = 200;
-/** However many pages are open, a server reads its checkpoints at most once in this time. */
+/**
+ * How long the audit checkpoints are cached, so that their cost doesn't grow with the number of
+ * open pages.
+ */
 export const CHECKPOINTS_KEPT_MS = 1_000;
-/** The figures name so many troubles of a server, and count the others. */
+/** Maximum number of a server's problems that the console lists. The rest are only counted. */
 export const TROUBLES_MAX = 12;
 
-/** The history keeps so many bytes of changes, and drops the oldest beyond that. */
+/** Maximum bytes of cluster-view changes in the console's history. The oldest are dropped first. */
 export const CHANGES_BYTES_MAX = 512 << 10;
-/** If two samples lie further apart, the server was stalled and its view of that time is void. */
+/**
+ * Gap between two samples above which the server counts as stalled, and its view of that period as
+ * unknown.
+ */
 export const STALLED_MS = 3_000;
 
-/** A server asks another for the address of its console this often until it is told. */
+/**
+ * Interval at which a server polls a peer for its console address, until the peer first answers.
+ */
 export const ASK_UNKNOWN_MS = 1_000;
-/** A server that has told is asked again after this time, for it may have been given another. */
+/**
+ * Interval at which a peer's known console address is refreshed, because it may be reconfigured.
+ */
 export const ASK_AGAIN_MS = 60_000;
-/** The page waits at most this long for servers that have not told yet. */
+/** Longest time that serving the page waits for peers whose console address is still unknown. */
 export const PAGE_WAIT_MS_MAX = 1_000;

@@ -8,16 +8,16 @@ const ICON = encodeURIComponent(
 );
 
 /**
- * Gives the document of the page. Its policy lets it call the consoles at these addresses, and
- * reach nothing else. The addresses must have passed `isPlainAddress`. Behind a proxy that has
- * signed its viewer in, the page calls them through that proxy.
+ * Returns the console's HTML page. Its Content-Security-Policy allows calls only to its own origin
+ * and `consoles`, which must have passed `isSafeAddress`. With `isProxied`, the page calls them
+ * through the proxy that signed its viewer in.
  */
 export function pageAnswer(
   scheme: string,
   consoles: readonly string[],
   isProxied: boolean,
 ): Answer {
-  // A policy has no way to name an IPv6 address.
+  // A Content-Security-Policy can't name an IPv6 address.
   const named = consoles.filter((address) => !address.startsWith('['));
   const policy = [
     "default-src 'none'",

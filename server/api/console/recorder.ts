@@ -4,11 +4,14 @@ import { CHANGES_BYTES_MAX, STALLED_MS } from './limits.ts';
 
 type Counts = Omit<Step, 'atMs'>;
 
-/** Sums counts into steps of one length, and forgets the oldest. */
+/** A time series that sums counts into fixed-length steps, and drops steps older than `keptMs`. */
 class Steps {
   readonly #stepMs: number;
   readonly #countMax: number;
-  /** Steps are kept as JSON, so that a whole history can be sent without holding up transfers. */
+  /**
+   * The steps, oldest first. They are stored as JSON, so that sending the whole history doesn't
+   * delay transfers.
+   */
   readonly #steps: { readonly atMs: number; readonly json: string }[] = [];
 
   constructor({ stepMs, keptMs }: { stepMs: number; keptMs: number }) {
@@ -24,7 +27,7 @@ class Steps {
     while (this.#steps[0]!.atMs <= atMs - this.#countMax * this.#stepMs) this.#steps.shift();
   }
 
-  /** Gives, as JSON, the steps that a sample after this time may have changed. */
+  /** Returns, as a JSON array, the steps that a sample after `timeMs` may have changed. */
   after(timeMs: number): string {
     const steps = this.#steps.filter(({ atMs }) => atMs + this.#stepMs > timeMs - RECENT.stepMs);
     return `[${steps.map(({ json }) => json).join()}]`;
@@ -36,14 +39,17 @@ class Steps {
 }
 
 /**
- * Keeps the last hour of one server in memory: its load in steps, and its view of the cluster
- * whenever that changed. It is given the figures once a second, and the page merges what the
- * servers have kept.
+ * Keeps one server's last hour in memory for the console: its load as time series, and each change
+ * in its view of the cluster. It is sampled once a second, and the page merges all servers'
+ * histories.
  */
 export class Recorder {
   readonly #recent = new Steps(RECENT);
   readonly #hour = new Steps(HOUR);
-  /** A view is kept as JSON, which makes it cheap to compare, to measure and to send. */
+  /**
+   * Each change in the server's view of the cluster, oldest first. Views are stored as JSON, which
+   * is cheap to compare, measure and send.
+   */
   readonly #changes: { readonly atMs: number; readonly view: string }[] = [];
   #changesBytes = 0;
   #last: Figures | null = null;
@@ -69,7 +75,10 @@ export class Recorder {
     this.#untilMs = nowMs;
   }
 
-  /** Gives a `HistoryAnswer` as JSON, with what was recorded after this time. */
+  /**
+   * Returns, as JSON, the history recorded after `sinceMs`, or all of it if `sinceMs` is 0 or in
+   * the future.
+   */
   answer(askedMs: number): string {
     const continues = askedMs > 0 && askedMs <= this.#untilMs;
     const afterMs = continues ? askedMs : 0;
@@ -92,7 +101,7 @@ export class Recorder {
       changes.push({ atMs, view });
       this.#changesBytes += view.length;
     }
-    // The newest change before the hour stays, because it says how the hour began.
+    // Keep the newest change from before the hour, because it is the state in which the hour began.
     while (
       changes.length > 1 &&
       (this.#changesBytes > CHANGES_BYTES_MAX || changes[1]!.atMs <= atMs - HOUR.keptMs)
@@ -101,7 +110,7 @@ export class Recorder {
     }
   }
 
-  /** The clock was set back, so what now lies in the future is forgotten. */
+  /** Drops everything recorded from `timeMs` on, after the clock was set back. */
   #dropFrom(timeMs: number): void {
     this.#recent.dropFrom(timeMs);
     this.#hour.dropFrom(timeMs);
@@ -162,7 +171,10 @@ function sumOf(a: Counts, b: Counts): Counts {
   return { ms: a.ms + b.ms, led: a.led + b.led, applied, writeTimes };
 }
 
-/** Samples at each full second of the clock, so that the steps of all servers line up. */
+/**
+ * Calls `sample` now and at each full second of the wall clock, so that all servers' time series
+ * line up.
+ */
 export function keepSampling(sample: (nowMs: number) => void): { close(): void } {
   let timer: NodeJS.Timeout;
   const run = () => {

@@ -1,6 +1,6 @@
 import { BUCKETS, bucketOf } from '../../console/wire/buckets.ts';
 
-/** Counts a server's answered writes by how long they took. */
+/** A latency histogram of the writes that this server has answered, for the console. */
 export class WriteTimes {
   readonly counts = new Array<number>(BUCKETS).fill(0);
 

@@ -9,13 +9,16 @@ import {
   SMALL_BODY_BYTES,
 } from './limits.ts';
 
-/** Reads the bodies of requests, and bounds the memory that they take together and for each caller. */
+/** Reads HTTP request bodies, and bounds their memory in total and per caller. */
 export class Bodies {
   readonly #byCaller = new Map<string, number>();
   readonly #lastUses = new Map<string, Promise<unknown>>();
   #heldBytes = 0;
 
-  /** A body counts as held until `use` has settled. A caller may hold as much as is left free. */
+  /**
+   * Reads a body and passes it to `use`. Its memory counts against the caller until `use` settles.
+   * A large body is refused with `overloaded` once the caller holds more than remains free.
+   */
   async read<T>(
     caller: string,
     request: IncomingMessage,
@@ -43,7 +46,10 @@ export class Bodies {
     }
   }
 
-  /** A caller's large bodies are used one by one, so that each refusal counts against the next. */
+  /**
+   * Processes one caller's large bodies serially, so that each refusal is charged before the next
+   * body is checked against the caller's quota.
+   */
   #inTurn<T>(caller: string, use: () => Promise<T>): Promise<T> {
     const used = (this.#lastUses.get(caller) ?? Promise.resolve()).then(use, use);
     this.#lastUses.set(caller, used);
@@ -52,7 +58,10 @@ export class Bodies {
     });
   }
 
-  /** Gives what the caller holds afterwards. */
+  /**
+   * Adds `bytes`, which may be negative, to the memory that the caller holds. Returns the caller's
+   * new total.
+   */
   #hold(caller: string, bytes: number): number {
     const own = (this.#byCaller.get(caller) ?? 0) + bytes;
     if (own === 0) this.#byCaller.delete(caller);
@@ -64,7 +73,10 @@ export class Bodies {
 
 const discarded = new WeakMap<IncomingMessage, Promise<number>>();
 
-/** Reads what is left of a refused request, only once, and gives the number of those bytes. */
+/**
+ * Drains the rest of a refused request, up to DISCARDED_BYTES_MAX, and returns the bytes read.
+ * Repeated calls share one result.
+ */
 export function discard(request: IncomingMessage): Promise<number> {
   if (!discarded.has(request)) discarded.set(request, countRest(request));
   return discarded.get(request)!;
@@ -76,12 +88,15 @@ async function countRest(request: IncomingMessage): Promise<number> {
     bytes += length;
     return bytes > DISCARDED_BYTES_MAX ? tooLarge(DISCARDED_BYTES_MAX) : null;
   }).catch(() => {});
-  // Or the rest would be read without a limit while the refusal is held back.
+  // Otherwise the rest would be read without a limit while the refusal is delayed.
   if (!request.complete) request.pause();
   return bytes;
 }
 
-/** Gives each chunk to `take`, until that returns a refusal. */
+/**
+ * Passes each chunk of the body to `take`. Rejects if `take` returns an error, or the body is
+ * incomplete after BODY_MS_MAX.
+ */
 function each(request: IncomingMessage, take: (chunk: Buffer) => Error | null): Promise<void> {
   if (request.readableEnded) return Promise.resolve();
   if (request.destroyed) return Promise.reject(incomplete());

@@ -4,7 +4,7 @@ import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 
 export const SERVICES: readonly DescService[] = [Ledger, Bank];
 
-/** All unary methods of these services by their paths, such as /v1/Ledger/CreateTransfers. */
+/** The unary methods of Ledger and Bank by HTTP path, such as /v1/Ledger/CreateTransfers. */
 export const CALLS: ReadonlyMap<string, DescMethod> = new Map(
   SERVICES.flatMap(({ methods }) => methods)
     .filter(({ methodKind }) => methodKind === 'unary')

@@ -1,5 +1,6 @@
-// How the fields of the .proto files look in JSON. Requests, responses and the OpenAPI document all
-// follow this file. It is not protobuf's own JSON, in which the amount "1250" is base64.
+// Defines how the fields of the .proto files are represented in JSON, for requests, responses and
+// the OpenAPI document. It is not protobuf's canonical JSON, in which a `bytes` amount would be
+// base64.
 import {
   type DescEnum,
   type DescEnumValue,
@@ -10,8 +11,9 @@ import {
 import { TransferFlag } from '../../../ledger/layout.ts';
 
 /**
- * `id`, `u128` and the 64-bit forms are strings of digits, because most readers round a JSON number.
- * A request may also have an `id` in hex, as commands print large ones, or as a UUID. `token` is opaque text.
+ * The JSON representation of a scalar field. `id`, `u128` and the 64-bit forms are strings of
+ * digits, because most parsers round JSON numbers. A request may also write an `id` in hex or as a
+ * UUID. `token` is opaque text.
  */
 export type Form = 'id' | 'u128' | 'token' | 'text' | 'bool' | Integer;
 export type Integer = 'uint32' | 'int32' | 'uint64' | 'int64' | 'fixed64';
@@ -28,7 +30,7 @@ const FORMS: Readonly<Partial<Record<ScalarType, Form>>> = {
 
 const ID = /(^|_)ids?$|^(borrower|customer|to)$/;
 
-/** Only SubmitTransfers uses these fields, and HTTP has no streams. */
+/** Fields omitted from the JSON API, because only the gRPC stream SubmitTransfers uses them. */
 const STREAM_ONLY = [
   'CreateTransfersRequest.any_order',
   'CreateTransfersRequest.bundle',
@@ -36,9 +38,12 @@ const STREAM_ONLY = [
   'CreateTransfersResponse.message',
   'CreateTransfersResponse.messages',
 ];
-/** Only the ledger sets these, and a request's values are dropped. */
+/** Output-only fields. A request may contain them, but their values are dropped. */
 const IGNORED = ['Transfer.pending_state', 'Transfer.expires_timestamp', 'Account.available'];
-/** The bank needs these beside the ledger, ids and amounts. */
+/**
+ * Required fields of requests to the service Bank, besides the ledger, ids and amounts, which are
+ * required by default.
+ */
 const REQUIRED = [
   'OpenLoanRequest.product',
   'CorrectRequest.kind',
@@ -76,7 +81,7 @@ const SCHEDULE_AMOUNTS = [
   'ImportLoanRequest.principal',
   ...FURTHER_AMOUNTS,
 ];
-/** Only some requests have these amounts and ids. */
+/** Ids and amounts in requests to the service Bank that are optional. All others are required. */
 const OPTIONAL = [
   'CloseAccountRequest.to',
   'OpenDepositRequest.amount',
@@ -92,17 +97,20 @@ const OPTIONAL = [
   ...FURTHER_AMOUNTS,
 ];
 
-/** A void, a block and a transfer that only closes an account need no amount. */
 const { voidPendingTransfer, blockingDebit, blockingCredit, closingDebit, closingCredit } =
   TransferFlag;
+/** Flags of transfers that need no amount: voids, account blocks (freezes) and closings. */
 const WITHOUT_AMOUNT =
   voidPendingTransfer | blockingDebit | blockingCredit | closingDebit | closingCredit;
 const BALANCING = TransferFlag.balancingDebit | TransferFlag.balancingCredit;
 
-/** The statuses that a result's `ok` stands for. */
+/** The statuses for which a JSON result has `ok: true`. */
 export const SUCCESSES: readonly string[] = ['ok', 'created', 'exists'];
 
-/** Gives the form of a field's value, or of each of its values. It must be no message or enum. */
+/**
+ * Returns the JSON representation of a scalar field, or of its elements. Throws for a message or
+ * enum field.
+ */
 export function formOf(field: DescField): Form {
   if (field.scalar === ScalarType.BYTES) {
     if (/(token|cursor)$/.test(field.name)) return 'token';
@@ -113,7 +121,11 @@ export function formOf(field: DescField): Form {
   return form;
 }
 
-/** The service Bank has its ids and amounts as text. Requests write them as those of Ledger. */
+/**
+ * Returns the JSON form of an id or amount that the service Bank declares as a protobuf string, or
+ * null for other fields. In JSON such fields are written like the ids and amounts of the service
+ * Ledger.
+ */
 export function numberFormOf(field: DescField): 'id' | 'u128' | null {
   if (SCHEDULE_AMOUNTS.includes(nameOf(field))) return 'u128';
   if (field.scalar !== ScalarType.STRING || !field.parent.name.endsWith('Request')) return null;
@@ -121,19 +133,25 @@ export function numberFormOf(field: DescField): 'id' | 'u128' | null {
   return ['amount', 'limit', 'penalty'].includes(field.name) ? 'u128' : null;
 }
 
-/** A request may give this field as a list of the names of these values. */
+/**
+ * Returns the enum for a `flags` field, which a request may write as a list of that enum's names.
+ * Undefined for other fields.
+ */
 export function flagsOf({ name, parent }: DescField): DescEnum | undefined {
   return name === 'flags'
     ? parent.file.enums.find((one) => one.name === `${parent.name}Flag`)
     : undefined;
 }
 
-/** Payments have references that are UUIDs, such as the UETR, and user data is the place for them. */
+/**
+ * Whether a request may write the field as a UUID or in hex: ids, and `user_data_128`, which often
+ * contains a payment reference such as the UETR.
+ */
 export function mayBeUuid(field: DescField): boolean {
   return (numberFormOf(field) ?? formOf(field)) === 'id' || field.name === 'user_data_128';
 }
 
-/** Lists the fields without which the bank would refuse a request. */
+/** Returns the fields that a request to the service Bank must have. */
 export function requiredOf(message: DescMessage): DescField[] {
   return message.fields.filter(
     (field) =>
@@ -144,7 +162,10 @@ export function requiredOf(message: DescMessage): DescField[] {
   );
 }
 
-/** Protobuf can't tell an amount of 0 from none, but JSON can, and none is most often a mistake. */
+/**
+ * Whether a JSON transfer with these flags must state its amount. Protobuf can't distinguish 0 from
+ * a missing amount, but JSON can, and omitting it is usually a mistake.
+ */
 export function needsAmount(flags: number): boolean {
   return (flags & WITHOUT_AMOUNT) === 0 || (flags & BALANCING) !== 0;
 }
@@ -161,7 +182,7 @@ export function isIgnored(field: DescField): boolean {
   return IGNORED.includes(nameOf(field));
 }
 
-/** Gives the field `status` of a message that is a result, which may be a refusal. */
+/** Returns the `status` field if the message is the result of an operation, or else undefined. */
 export function statusOf({ fields }: DescMessage): DescField | undefined {
   return fields.find(
     (field) =>
@@ -169,12 +190,15 @@ export function statusOf({ fields }: DescMessage): DescField | undefined {
   );
 }
 
-/** An enum's value is written in lower case and without its prefix, such as `exceeds_credits`. */
+/**
+ * Returns an enum value's name in JSON: lower case and without its prefix, such as
+ * `exceeds_credits`.
+ */
 export function wordOf({ localName }: DescEnumValue): string {
   return localName.toLowerCase();
 }
 
-/** Keeps what `make` gives for each message, so that the work is not repeated for every row. */
+/** Memoizes `make` per message type, so that its work is not repeated for every row. */
 export function perMessage<T>(make: (message: DescMessage) => T): (message: DescMessage) => T {
   const made = new Map<DescMessage, T>();
   return (message) => made.get(message) ?? made.set(message, make(message)).get(message)!;

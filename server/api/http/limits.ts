@@ -1,22 +1,28 @@
-/** The body of a request has at most this size, which is some 6,000 transfers. */
+/** Maximum size of a JSON request body, which is about 6,000 transfers. */
 export const BODY_BYTES_MAX = 1 << 20;
-/** The file of OpenInstitution may have 4 MiB, and grows by its escapes as a string of JSON. */
+/**
+ * Maximum body size for Bank/OpenInstitution, whose file of up to 4 MiB grows when escaped as a
+ * JSON string.
+ */
 export const OPENING_BODY_BYTES_MAX = 12 << 20;
-/** A body must arrive whole within this time. */
+/** Timeout for receiving a whole request body. */
 export const BODY_MS_MAX = 30_000;
-/** The bodies that are arriving, or wait for their translation, take at most this much memory. */
+/** Maximum total memory for request bodies that are arriving or await translation to protobuf. */
 export const HELD_BYTES_MAX = 64 << 20;
-/** A body up to this size is always taken, and never waits for the translation of a larger one. */
+/**
+ * Largest body that is exempt from the memory limit, and never waits behind the translation of a
+ * larger one.
+ */
 export const SMALL_BODY_BYTES = 16 << 10;
 /**
- * The server discards this much of a refused request before it answers. Many clients read no answer
- * until they have sent everything, and would see only a broken connection.
+ * Maximum bytes of a refused request that are drained before the response. Many clients read
+ * nothing until they have sent everything, and would see only a broken connection.
  */
 export const DISCARDED_BYTES_MAX = 16 << 20;
 
-/** A connection is closed when nothing has passed over it for this long, and its call is ended. */
+/** Idle timeout of a JSON connection. It also ends a call in progress. */
 export const SILENCE_MS_MAX = 60_000;
-/** A connection that asks more while this many answers are not sent yet is closed. */
+/** Maximum pipelined requests awaiting a response. A connection that exceeds it is closed. */
 export const UNANSWERED_MAX = 2;
-/** Callers are told to wait this long after status 429 or 503. */
+/** The `Retry-After` header of responses with status 429 or 503, in seconds. */
 export const RETRY_AFTER_S = 1;

@@ -49,7 +49,10 @@ const FORMS: Readonly<Record<Form, Schema>> = {
   bool: { type: 'boolean' },
 };
 
-/** Tools that send a schema's examples then reach the books. */
+/**
+ * Example values by field name. They are valid, so that requests that tools generate from the
+ * schema reach the ledger.
+ */
 const EXAMPLES: Readonly<Record<string, string | number>> = {
   ledger: 978,
   code: 1,
@@ -93,7 +96,10 @@ const CLUSTER_HEADER: Schema = {
   schema: { type: 'string', example: 'any' },
 };
 
-/** Describes all calls in OpenAPI 3.0, with the comments of the .proto files. */
+/**
+ * Builds the OpenAPI 3.0 document of the JSON API, with descriptions from the comments in the
+ * .proto files.
+ */
 export function openApiDocument(version: string): object {
   const components = new Components();
   const paths = [...CALLS].map(([path, method]) => [path, { post: components.operation(method) }]);
@@ -123,8 +129,8 @@ export function openApiDocument(version: string): object {
 }
 
 /**
- * Collects the schemas that operations refer to. A message has one for requests, which refuses
- * unknown fields, and one for responses, which may gain fields.
+ * Collects the OpenAPI schemas that operations refer to. A message gets one schema for requests,
+ * which forbids unknown fields, and one for responses, which may gain fields.
  */
 class Components {
   readonly schemas: Record<string, Schema> = {};
@@ -216,7 +222,7 @@ class Components {
     return refTo(name);
   }
 
-  /** Lists the values of an enum with their comments. */
+  /** Returns a Markdown list of an enum's values with their comments. */
   #valuesOf(typeName: string, withNumbers: boolean): string {
     const found = this.#source.lookup(typeName);
     if (!(found instanceof protobuf.Enum)) return '';
@@ -229,7 +235,7 @@ class Components {
   }
 }
 
-/** The generated descriptors have no comments, so the files are parsed once more. */
+/** Parses the .proto files to get their comments, which the generated descriptors lack. */
 function sourceOf(files: readonly URL[]): protobuf.Root {
   const root = new protobuf.Root();
   root.resolvePath = (_, path) => fileURLToPath(new URL(path.split('/').at(-1)!, files[0]));
@@ -243,7 +249,10 @@ function exampleOf(field: DescField): Schema {
   return typeof example === type ? { example } : {};
 }
 
-/** OpenAPI 3.0 ignores whatever stands beside a reference. */
+/**
+ * Adds a description to a schema. A `$ref` is wrapped in `allOf`, because OpenAPI 3.0 ignores its
+ * siblings.
+ */
 function described(schema: Schema, description: string): Schema {
   if (description === '') return schema;
   return '$ref' in schema ? { description, allOf: [schema] } : { description, ...schema };

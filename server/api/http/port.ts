@@ -42,7 +42,10 @@ export interface JsonPortDeps {
 }
 
 export interface JsonPort {
-  /** Sends new calls to other servers from now on, and tells whether all earlier ones are answered. */
+  /**
+   * Refuses new calls from now on, so that clients use other servers. Returns whether all earlier
+   * calls are answered.
+   */
   drain(): boolean;
   close(): void;
 }
@@ -59,7 +62,7 @@ const USUAL_HEADERS: Headers = {
   'x-content-type-options': 'nosniff',
 };
 
-/** gRPC has no statuses for these refusals. */
+/** HTTP statuses, by error code, for the errors that have no matching gRPC status. */
 const OWN_STATUSES: Readonly<Record<string, number>> = {
   foreign_origin: 403,
   unknown_call: 404,
@@ -70,13 +73,17 @@ const OWN_STATUSES: Readonly<Record<string, number>> = {
   foreign_host: 421,
 };
 
-/** This is the answer when the worker thread can't write one. */
+/** The fallback error body for when the worker thread that writes JSON is unavailable. */
 const NO_WORKER =
   '{"code":"unavailable","message":"this server cannot answer in JSON now, and the outcome is unknown; send the same request to any server","nothingDone":false}\n';
 
-/** Serves the unary calls as JSON, through the gate of the users' port. Throws `port_in_use`. */
+/**
+ * Starts the HTTP server that offers the unary calls as JSON, with the same authorization as gRPC.
+ * Throws `port_in_use`.
+ */
 export async function serveJson(address: string, deps: JsonPortDeps): Promise<JsonPort> {
-  // In a thread of its own, no payment waits for a step of the service Bank, nor for a large body.
+  // Separate threads, so that a payment never waits behind a job of the service Bank or a large
+  // body.
   const thread = () => new JobThread(JOBS_WORKER, deps.onDefect);
   const jobs = { small: thread(), large: thread() };
   const api = new JsonApi(address, deps, jobs);
@@ -95,7 +102,10 @@ export async function serveJson(address: string, deps: JsonPortDeps): Promise<Js
   return { drain: () => api.drain(), close };
 }
 
-/** Moves bytes between sockets, the worker and the handlers, and never looks into them. */
+/**
+ * Serves JSON requests by moving bytes between the socket, the translating workers and the gRPC
+ * handlers. It never parses them on the main thread.
+ */
 class JsonApi {
   readonly #address: string;
   readonly #deps: JsonPortDeps;
@@ -128,7 +138,10 @@ class JsonApi {
     }
   }
 
-  /** Adds to `headers` what the caller is told whether the call succeeds or fails. */
+  /**
+   * Serves a request, and returns its JSON response or error status. Adds to `headers` those that
+   * are sent in both cases.
+   */
   async #outcome(request: IncomingMessage, headers: Headers): Promise<Uint8Array | CallStatus> {
     const { gate, lineRules, lineage, services } = this.#deps;
     const line = gate.otherLineOf(request.socket, lineRules);
@@ -177,22 +190,30 @@ class JsonApi {
     if (!Buffer.isBuffer(outcome)) return outcome;
     return this.#translate({ kind: 'response', path, bytes: outcome }, name).catch(
       (cause: unknown) => {
-        // The call has been carried out, whatever the thread says of its own job.
+        // The call has been carried out, so the worker's error must not claim that nothing was
+        // done.
         if (!(cause instanceof EvenkeelError)) throw cause;
         throw new EvenkeelError('outcome_unknown', cause.message, { cause });
       },
     );
   }
 
-  /** Errors and the OpenAPI document, which anybody can cause, share the time of one caller. */
+  /**
+   * Runs a translation in a worker, charging its time to `caller`. Errors and the OpenAPI document,
+   * which anybody can cause, share the default caller.
+   */
   #translate(job: Translation, caller = ''): Promise<Uint8Array> {
-    // A view would take the whole of its buffer along.
+    // Copy the bytes, because posting a view would clone its whole buffer.
     const input = 'bytes' in job ? { ...job, bytes: new Uint8Array(job.bytes) } : job;
     const isLarge = 'bytes' in job && job.bytes.length > SMALL_BODY_BYTES;
     return this.#jobs[isLarge ? 'large' : 'small'].run('http', input, { caller });
   }
 
-  /** A browser shows its certificate, or counts as `local`, for any site that makes it call. */
+  /**
+   * Refuses requests from web pages (CSRF), and local plaintext requests for a foreign host (DNS
+   * rebinding). A browser presents its certificate, or counts as `local`, whichever site makes it
+   * call.
+   */
   #checkSource({ headers }: IncomingMessage, line: ConnectionInfo): void {
     if (headers.origin !== undefined) {
       const text = 'the header Origin: web pages may not call this port; call it from your server';
@@ -223,7 +244,9 @@ class JsonApi {
     return this.#document;
   }
 
-  /** The body is read only once the gate has let its caller in. */
+  /**
+   * Authorizes the call and runs its handler. `read` is called only after the caller is authorized.
+   */
   async #serve(
     message: IncomingMessage,
     line: ConnectionInfo,
@@ -268,7 +291,7 @@ class JsonApi {
       body === null ? 503 : (OWN_STATUSES[code] ?? HTTP_STATUSES[failed.code] ?? 500);
     if (httpStatus === 429 || httpStatus === 503) headers['retry-after'] = `${RETRY_AFTER_S}`;
     if (httpStatus === 401) headers['www-authenticate'] = 'Bearer';
-    // Only a new connection can show another certificate.
+    // Only a new connection can present another certificate.
     if (!isWhole || this.#isDraining || httpStatus === 401 || code === 'certificate_lapsed') {
       headers.connection = 'close';
     }

@@ -22,8 +22,8 @@ import {
 } from './forms.ts';
 
 /**
- * Valid JSON needs no more than its strings, words, numbers and brackets to be understood. This finds
- * only the start of a string: a pattern for all of it would overflow the stack at millions of escapes.
+ * Tokenizes already validated JSON into brackets, literals, numbers and the opening quote of a
+ * string. Matching a whole string would overflow the stack at millions of escapes.
  */
 const TOKEN = /["[\]{}]|[^\s,:[\]{}"]+/g;
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
@@ -51,8 +51,8 @@ const fieldsByName = perMessage(
 );
 
 /**
- * Translates a request from JSON to protobuf. Throws `invalid_request`, with the field and what to
- * do, and nothing else. No refusal quotes a value, which may be the text of a note.
+ * Translates a request from JSON to protobuf. Throws only `invalid_request`, naming the field and
+ * the fix. No error quotes a value, because it may be personal data from a transfer note.
  */
 export function requestOf(schema: DescMessage, body: Uint8Array): Uint8Array {
   return new Translation(checkedText(body)).whole(schema);
@@ -60,7 +60,7 @@ export function requestOf(schema: DescMessage, body: Uint8Array): Uint8Array {
 
 function checkedText(body: Uint8Array): string {
   const decoded = new TextDecoder().decode(body);
-  // Bad bytes become a lone surrogate, so that the refusal can name their field.
+  // Invalid bytes become a lone surrogate, so that the error can name their field.
   const text = isUtf8(body) ? decoded : decoded.replaceAll('\ufffd', '\ud800 ');
   try {
     JSON.parse(text);
@@ -73,7 +73,10 @@ function checkedText(body: Uint8Array): string {
   return text;
 }
 
-/** Walks the tokens itself, since `JSON.parse` rounds numbers and hides a field that is given twice. */
+/**
+ * Translates one JSON request to protobuf, token by token, because `JSON.parse` rounds numbers and
+ * hides duplicate fields.
+ */
 class Translation {
   readonly #text: string;
   readonly #tokens = new RegExp(TOKEN);
@@ -150,7 +153,10 @@ class Translation {
     }
   }
 
-  /** No call takes a longer list, so the rest is not worth translating. */
+  /**
+   * Adds a list index to the path for error messages. Fails early if the list is longer than any
+   * call accepts.
+   */
   #enterItem(index: number): void {
     if (index === EVENTS_PER_REQUEST_MAX)
       this.#fail(`more than ${EVENTS_PER_REQUEST_MAX} items; split the request`);
@@ -183,7 +189,10 @@ class Translation {
     }
   }
 
-  /** Like any protobuf writer, this leaves out a default value unless `isKept`. */
+  /**
+   * Writes one JSON value as protobuf field number `at`. A default value is omitted unless
+   * `isKept`.
+   */
   #value(field: DescField, token: string, out: BinaryWriter, at: number, isKept: boolean): void {
     if (field.message !== undefined) {
       out.tag(at, WireType.LengthDelimited).fork();
@@ -202,7 +211,7 @@ class Translation {
       const value = this.#digits(token, RANGES.u128, mayBeUuid(field));
       out.tag(at, WireType.LengthDelimited).string(`${value}`);
     } else if (form === 'id' || form === 'u128') {
-      // 0 is one zero byte and not none, for a post of 0 differs from a post without an amount.
+      // Encode 0 as one zero byte, because a post of 0 differs from a post without an amount.
       const hex = this.#digits(token, RANGES.u128, mayBeUuid(field)).toString(16);
       const bytes = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
       out.tag(at, WireType.LengthDelimited).bytes(bytes);

@@ -38,8 +38,8 @@ export function responseOf(schema: DescMessage, bytes: Uint8Array): string {
 }
 
 /**
- * Tells whether a response has this field also at its default value. A note has only what was given,
- * and `ok` says what most readers need to know of `chain_exists`.
+ * Whether a JSON response includes the field even at its default value. Exceptions are optional
+ * fields, the fields of a transfer note, and `chain_exists`, which `ok` covers for most clients.
  */
 export function isAlwaysSent(field: DescField): boolean {
   const isRare = field.parent.name === 'Note' || field.name === 'chain_exists';
@@ -64,7 +64,10 @@ function messageOf(schema: DescMessage, bytes: Uint8Array): object {
   return json;
 }
 
-/** Reads a field's next value, and adds it to the earlier ones if it is a list or a map. */
+/**
+ * Reads a field's next value and returns it. For a list or map, adds it to `previous` and returns
+ * the collection.
+ */
 function withValue(
   earlier: Value | undefined,
   field: DescField,
@@ -81,7 +84,7 @@ function withValue(
   return all;
 }
 
-/** The numbers of a list may be packed into one field. */
+/** Reads one occurrence of a repeated field, which contains several numbers if it is packed. */
 function valuesOf(field: DescField, reader: BinaryReader, wireType: WireType): Value[] {
   const isLong =
     field.message !== undefined ||

@@ -3,7 +3,7 @@ import { CALLS } from './calls.ts';
 import { requestOf } from './request.ts';
 import { responseOf } from './response.ts';
 
-/** The body of an error. */
+/** The JSON body of an HTTP error response. */
 export interface Problem {
   readonly code: string;
   readonly message: string;
@@ -16,7 +16,10 @@ export type Translation =
   | { readonly kind: 'problem'; readonly problem: Problem }
   | { readonly kind: 'openapi'; readonly version: string };
 
-/** Gives protobuf for a request, and JSON for all else. Rejects with `invalid_request`. */
+/**
+ * Translates a JSON request to protobuf, or renders a response, an error or the OpenAPI document as
+ * JSON. Rejects with `invalid_request` for a bad request.
+ */
 export async function translate(job: Translation): Promise<Uint8Array> {
   switch (job.kind) {
     case 'request':

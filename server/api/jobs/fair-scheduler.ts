@@ -1,17 +1,22 @@
 interface Account {
-  /** The thread's time that the caller has used, on a scale that all callers share. */
+  /**
+   * The caller's virtual time: the thread time that it has used, on a scale shared by all callers.
+   */
   usedMs: number;
   readonly waiting: (() => void)[];
 }
 
 /**
- * Shares the time of a thread among callers. A step is what a job does until it next waits. Steps run
- * one in each turn of the event loop, and the caller that has used least time goes next.
+ * Divides a thread's time fairly among callers. Each event-loop iteration runs one step (a job's
+ * work up to its next wait) of the caller that has used the least time.
  */
 export class FairScheduler {
   readonly #nowMs: () => number;
   readonly #accounts = new Map<string, Account>();
-  /** Newcomers start level with the caller that ran last, so that nobody saves up time while idle. */
+  /**
+   * The virtual time at which a new caller starts: the highest at which any step has started. It
+   * keeps idle callers from saving up time.
+   */
   #levelMs = 0;
   #isRunning = false;
 
@@ -44,7 +49,10 @@ export class FairScheduler {
     });
   }
 
-  /** Also forgets idle callers, once the others have had as much time. */
+  /**
+   * Returns the waiting caller that has used the least time. Also forgets idle callers that the
+   * others have caught up with.
+   */
   #leastServed(): Account | undefined {
     let least: Account | undefined;
     for (const [caller, account] of this.#accounts) {

@@ -1,4 +1,4 @@
-/** The logic thread sends these. `job` is a number that is never used twice. */
+/** Messages from the main thread to the job worker. `job` is a number that is never reused. */
 export type ToWorker =
   | {
       readonly type: 'run';
@@ -17,7 +17,7 @@ export type ToWorker =
 
 export type FromWorker =
   | { readonly type: 'done'; readonly job: number; readonly result: unknown }
-  /** `code` is that of an EvenkeelError, or null for a defect. */
+  /** A job threw. `code` is the EvenkeelError's code, or null for an unexpected error. */
   | {
       readonly type: 'failed';
       readonly job: number;

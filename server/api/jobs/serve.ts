@@ -3,14 +3,20 @@ import { EvenkeelError } from '../../core/error.ts';
 import { FairScheduler } from './fair-scheduler.ts';
 import type { FromWorker, ToWorker } from './messages.ts';
 
-/** Asks the logic thread. Once the job has ended or was cancelled, this rejects with `unavailable`. */
+/**
+ * Sends a request from a job to the main thread. Rejects with `unavailable` once the job has ended
+ * or is cancelled.
+ */
 export type Ask<Asked, Answer> = (asked: Asked) => Promise<Answer>;
 
 export type JobHandler = (input: never, ask: Ask<unknown, never>) => unknown;
 
 type Questions = Map<number, PromiseWithResolvers<never>>;
 
-/** Runs the jobs of a `JobThread`. The code for a kind of job is loaded when the first one comes. */
+/**
+ * The worker side of a `JobThread`: runs the jobs that it sends. The handler for each kind of job
+ * is loaded on first use.
+ */
 export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHandler>>>): void {
   const port = parentPort!;
   const handlers = new Map<string, Promise<JobHandler>>();

@@ -2,17 +2,20 @@ import { Worker } from 'node:worker_threads';
 import { EvenkeelError } from '../../core/error.ts';
 import type { FromWorker, ToWorker } from './messages.ts';
 
-/** A thread that has died is not started again for this long, so that it can't fail in a loop. */
+/** Delay before a dead job worker may be restarted, which prevents a crash loop. */
 export const RESTART_MS = 1_000;
-/** A job that needs more ends the thread, and not the server. */
+/** Heap limit of the job worker. A job that exceeds it kills the worker, not the server. */
 const HEAP_MIB_MAX = 1_024;
 
 export interface JobOptions<Asked> {
-  /** Callers share the thread's time equally, however many jobs each has. */
+  /**
+   * The name to which the job's time is charged. Callers share the thread equally, however many
+   * jobs each has.
+   */
   readonly caller?: string;
-  /** Cancels the job. `run` then rejects at once, with the signal's reason. */
+  /** Cancels the job. `run` then rejects at once with the signal's reason. */
   readonly left?: AbortSignal;
-  /** Answers the job's questions, on the logic thread. It must not reject. */
+  /** Handles the requests that the job sends to the main thread. It must not reject. */
   readonly answer?: (asked: Asked) => Promise<unknown>;
 }
 
@@ -22,9 +25,9 @@ interface Job extends JobOptions<never> {
 }
 
 /**
- * Runs the parts of calls that must stay off the logic thread, in one worker that the first job
- * starts. Jobs run concurrently and keep nothing that a restart could lose. Each user of the thread
- * limits its own jobs.
+ * Runs CPU-heavy parts of API calls in a worker thread, which starts with the first job. Jobs run
+ * concurrently, and keep no state that a restart could lose. There is no limit on their number, so
+ * each user must set its own.
  */
 export class JobThread {
   readonly #entry: URL;
@@ -34,15 +37,19 @@ export class JobThread {
   #lastJob = 0;
   #mayStartMs = 0;
 
-  /** The module at `entry` calls `serveJobs`. `report` hears why a thread has died. */
+  /**
+   * `entry` is the worker's module, which must call `serveJobs`. `report` receives the error if the
+   * worker dies.
+   */
   constructor(entry: URL, report: (error: unknown) => void) {
     this.#entry = entry;
     this.#report = report;
   }
 
   /**
-   * Input and result are structured clones. Rejects with what the job throws, with `outcome_unknown`
-   * if the thread dies meanwhile, and with `unavailable` until it can be started again.
+   * Runs a job in the worker; input and result are structured clones. Rejects with the job's error,
+   * with `outcome_unknown` if the worker dies meanwhile, or with `unavailable` until it can be
+   * restarted.
    */
   async run<Result, Asked = never>(
     kind: string,

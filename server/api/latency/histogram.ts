@@ -1,9 +1,18 @@
-/** The upper bounds of the buckets. A commit within a city takes a few ms, and a request ends after 10 s. */
+/**
+ * Upper bounds of the latency buckets. A commit within a city takes a few ms, and a request times
+ * out after 10 s.
+ */
 const BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000];
-/** The newest durations of at least `ms` are kept with their times. */
+/**
+ * Which durations are also remembered individually: the newest `kept` of those that took at least
+ * `ms`.
+ */
 const LONG = { ms: 25, kept: 256 };
 
-/** Counts durations. Prometheus' own client can't count one for many transfers at once. */
+/**
+ * A Prometheus latency histogram. Unlike the official client's, it can count one duration for many
+ * transfers at once.
+ */
 export class Histogram {
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1);
   #sumMs = 0;
@@ -18,13 +27,19 @@ export class Histogram {
     if (this.#long.push({ tookMs, endedMs: performance.now() }) > LONG.kept) this.#long.shift();
   };
 
-  /** Gives the longest duration that has ended since then, or 0 if all were short. */
+  /**
+   * Returns the longest duration that ended since `sinceMs` (by `performance.now()`), or 0 if none
+   * reached 25 ms.
+   */
   longestSince(sinceMs: number): number {
     const since = this.#long.filter(({ endedMs }) => endedMs >= sinceMs);
     return Math.max(0, ...since.map(({ tookMs }) => tookMs));
   }
 
-  /** Gives the samples in the text format of Prometheus. `label` is empty, or such as `method="Bank/Draw"`. */
+  /**
+   * Returns the samples in Prometheus' text format. `label` is '' or a pair such as
+   * `method="Bank/Draw"`.
+   */
   lines(name: string, label: string): string[] {
     let count = 0;
     const buckets = Array.from(this.#counts, (own, i) => {

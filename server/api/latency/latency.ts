@@ -2,31 +2,37 @@ import { isTraceparent } from '../../../proto/trailers.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { Histogram } from './histogram.ts';
 
-/** So many lines about slow requests are written at once, and then so many in a second. */
+/** Burst size of the token bucket that limits log lines about slow requests. */
 export const SLOW_LINES_BURST = 100;
 export const SLOW_LINES_PER_SECOND = 10;
-/** A batch with more traces takes several lines. */
+/** Maximum trace ids in one log line. A slow batch with more takes several lines. */
 const SLOW_TRACES_PER_LINE = 100;
-/** A client asks again after these, so its payment may be slow although no try is. */
+/**
+ * Error codes after which a client retries. Traced requests that end with one are logged, because
+ * the payment may be slow overall although no single attempt is.
+ */
 const RETRIED = /^(outcome_unknown|unavailable|overloaded|disk_full|cancelled|rights_unknown)$/;
 
-/** A unary call, or transfers of a stream that were booked together. Times are those of `performance.now`. */
+/**
+ * The timing of a unary call, or of a stream's transfers that were booked together. Times are by
+ * `performance.now()`.
+ */
 export interface TimedRequest {
   readonly arrivedMs: number;
-  /** It was admitted, and sent to its units, at this time. It is null if it never was. */
+  /** When the request was admitted and sent to its units, or null if it never was. */
   readonly begunMs: number | null;
-  /** It counts as so many requests. */
+  /** The number of requests that it counts as in the latency histogram. */
   readonly count: number;
-  /** This is `ok`, or the error's code. */
+  /** `ok`, or the error's code. */
   readonly outcome: string;
-  /** These two are asked only for a request that is slow or has failed. */
+  /** Returns the first id in the request, for the log. Called only for a slow or failed request. */
   firstId(): string | undefined;
   traceparents(): readonly (string | undefined)[];
 }
 
-/** Measures a server's requests, commits and syncs, and logs the requests that were slow. */
+/** Measures the latency of a server's requests, commits and log syncs, and logs slow requests. */
 export class Latency {
-  /** By method, such as Ledger/CreateTransfers. */
+  /** Request latency by method, such as Ledger/CreateTransfers. */
   readonly requests = new Map<string, Histogram>();
   readonly commits = new Histogram();
   readonly syncs = new Histogram();
@@ -36,7 +42,7 @@ export class Latency {
   #refilledMs = 0;
   #suppressed = 0;
 
-  /** With a `slowMs` of 0 nothing is logged. */
+  /** `slowMs` is the duration from which a request is logged as slow. 0 disables logging. */
   constructor(slowMs = 0, log: LogLine = () => {}) {
     this.#slowMs = slowMs;
     this.#log = log;
@@ -70,7 +76,7 @@ export class Latency {
       longestSyncMs: Math.round(this.syncs.longestSince(arrivedMs)),
     };
     const traces = [...new Set(request.traceparents().filter(isTraceparent))];
-    // The lines of a large batch are paid for afterwards, so that none of its traces is missing.
+    // A large batch may overdraw the token bucket, so that none of its traces is missing.
     do {
       const traceparent = traces.splice(0, SLOW_TRACES_PER_LINE).join(' ');
       this.#log('warn', isSlow ? 'slow request' : 'failed try', {

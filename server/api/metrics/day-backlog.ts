@@ -14,11 +14,13 @@ type DaysBehind = Pick<InstitutionInfo, 'ledger' | 'overdueDays' | 'unworkedDays
 
 export interface Backlog {
   readonly institutions: readonly DaysBehind[];
-  /** Nobody knows how far these are behind. */
+  /**
+   * Ledgers whose control records can't be read, so that their backlog of business days is unknown.
+   */
   readonly unreadableLedgers: readonly number[];
 }
 
-/** The server as the caller of its own service Bank. */
+/** A caller with all rights, as which the server calls its own service Bank. */
 class OwnCaller extends Caller {
   constructor(deps: CallerDeps, id: number) {
     const line = { address: 'metrics', isLoopback: true, isEncrypted: true };
@@ -30,7 +32,10 @@ class OwnCaller extends Caller {
   }
 }
 
-/** Reads from the books how far each institution's days are behind, so that no runner is needed. */
+/**
+ * Reads how many business days each institution has not closed or processed, for the metrics. It
+ * reads the ledger, so it works when the end-of-day runner is down.
+ */
 export class DayBacklog {
   readonly #caller: Caller;
   readonly #services: Pick<ServicesHandle, 'handlerOf'>;
@@ -44,7 +49,10 @@ export class DayBacklog {
     this.#log = log;
   }
 
-  /** Gives the result of the last read, and starts the next if it is due. A scrape never waits. */
+  /**
+   * Returns the last result, or null before the first, and starts a background refresh if one is
+   * due. A scrape never waits.
+   */
   look(): Backlog | null {
     if (performance.now() >= this.#dueMs) {
       this.#dueMs = performance.now() + BACKLOG_READ_MS;

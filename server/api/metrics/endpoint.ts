@@ -5,22 +5,25 @@ import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { CONNECTIONS_MAX, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
 
 export interface Pages {
-  /** Says why the server is not ready, or gives null if it is. */
+  /** Returns why the server is not ready for requests, or null if it is. */
   readonly whyNotReady: () => string | null;
   /** Answers a request for `/metrics`. */
   readonly scrape: (request: IncomingMessage) => Promise<Answer>;
-  /** This gets the errors that a caller sees only as status 500. */
+  /** Receives unexpected errors, which the client sees only as status 500. */
   readonly onDefect: (error: unknown) => void;
 }
 
 const OK: Answer = { status: 200, body: 'ok\n' };
 
-/** Tells whether a server with `tls` serves HTTPS at this address, and asks scrapers for a name. */
+/**
+ * Whether a server with TLS requires HTTPS and authentication for metrics at this address. True
+ * except on loopback.
+ */
 export function isGuarded(address: string): boolean {
   return !isLoopback(address);
 }
 
-/** Serves `/livez`, `/readyz` and `/metrics`, and nothing else. Throws `port_in_use`. */
+/** Starts the HTTP server for `/livez`, `/readyz` and `/metrics`. Throws `port_in_use`. */
 export function serveEndpoint(
   address: string,
   tls: ServerTls | null,

@@ -1,8 +1,14 @@
-/** A further connection takes the place of the one that has asked nothing for longest. */
+/**
+ * Maximum connections to the metrics port. A new one beyond it evicts the connection that has been
+ * idle longest.
+ */
 export const CONNECTIONS_MAX = 256;
-/** A connection is closed when nothing has passed over it for this long. */
+/** Idle timeout of a connection to the metrics port. */
 export const SILENCE_MS_MAX = 10_000;
-/** A connection that asks more while this many answers are not sent yet is closed. */
+/** Maximum pipelined requests awaiting a response. A connection that exceeds it is closed. */
 export const UNANSWERED_MAX = 4;
-/** Scrapes have the institutions' days read at most this often, and a read may take this long. */
+/**
+ * Minimum interval between reads of the institutions' backlog of business days, and the timeout of
+ * one read.
+ */
 export const BACKLOG_READ_MS = 60_000;

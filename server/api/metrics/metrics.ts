@@ -13,34 +13,43 @@ import type { Histogram } from '../latency/histogram.ts';
 import type { Latency } from '../latency/latency.ts';
 import type { Backlog } from './day-backlog.ts';
 
-/** Everything that a scrape reads of a server. The server counts all of it anyway. */
+/**
+ * The server state from which Prometheus metrics are computed. The server tracks all of it anyway.
+ */
 export interface Figures {
   readonly topology: GetTopologyResponse;
   readonly peers: HealthView['peers'];
-  /** The requests that the gateway holds, and their bytes. */
+  /**
+   * The number and total size of the requests that the gateway has accepted and not yet answered.
+   */
   readonly load: { readonly requests: number; readonly bytes: number };
   readonly requestEnds: RequestEnds;
   readonly reusedIds: number;
   readonly logFlushes: number;
   readonly erasuresPending: number;
-  /** Counts what was found corrupt since the start. */
+  /** How often corruption was found since the server started, by kind of file. */
   readonly corruptions: Readonly<Record<string, number>>;
-  /** The list is empty if the background check is off. */
+  /** When the background integrity check last finished for each unit. Empty if the check is off. */
   readonly checks: readonly { readonly unit: number; readonly checkedMs: number }[];
   readonly latency: Latency;
-  /** Only the registry's leader reads this. */
+  /** The institutions' backlog of business days. Only the cluster registry's leader reports it. */
   readonly backlog?: Backlog | null;
-  /** There are none without an audit log. */
+  /** The progress of each audit log. Empty if the server keeps none. */
   readonly audit: readonly AuditView[];
   readonly accessLog: { readonly problem: string; readonly usedRatio: number };
-  /** The identity providers whose tokens count. */
+  /**
+   * The identity providers whose tokens are accepted, each with any problem in reading its keys.
+   */
   readonly issuers: readonly { readonly issuer: string; readonly keys: { problem: string } }[];
 }
 
 interface Metric {
   readonly type: 'gauge' | 'counter';
   readonly help: string;
-  /** The label that tells the samples apart. A metric without a label has one sample. */
+  /**
+   * The name of the label that distinguishes the samples. A metric without a label has at most one
+   * sample.
+   */
   readonly label?: string;
   readonly samples: (
     figures: Figures,
@@ -48,7 +57,8 @@ interface Metric {
 }
 
 /**
- * The names follow the conventions of Prometheus: base units at the end, and counters with _total.
+ * All gauges and counters by name. Names follow Prometheus conventions: base units as the suffix,
+ * and `_total` for counters.
  */
 export const METRICS = {
   evenkeel_unit_leader: {
@@ -108,7 +118,7 @@ export const METRICS = {
   evenkeel_unit_unanswered_requests: {
     type: 'gauge',
     help: "Requests that this server has sent to the unit's leader and that await an answer. Reported for all units.",
-    // Requests also go to units of which this server has no copy.
+    // Requests also go to units of which this server has no replica.
     label: 'unit',
     samples: ({ topology }) => topology.units.map((unit) => [unit.unansweredRequests, unit.id]),
   },
@@ -369,7 +379,7 @@ export const HISTOGRAMS = {
   },
 } as const satisfies Readonly<Record<string, Distribution>>;
 
-/** Gives all metrics in the text format of Prometheus. */
+/** Renders all metrics in Prometheus' text format. */
 export async function metricsText(figures: Figures): Promise<string> {
   const registry = new Registry();
   for (const [name, metric] of Object.entries<Metric>(METRICS)) {
@@ -401,7 +411,10 @@ function ofLogs(value: (log: AuditView) => number): Pick<Metric, 'label' | 'samp
   return { label: 'log', samples: ({ audit }) => audit.map((one) => [value(one), one.log]) };
 }
 
-/** Only units with a copy here have a sample, and only if `value` does not give null. */
+/**
+ * Builds a metric with one sample for each unit that has a replica on this server, except where
+ * `value` returns null.
+ */
 function ofUnits(value: (unit: Unit) => number | bigint | null): Pick<Metric, 'label' | 'samples'> {
   return {
     label: 'unit',

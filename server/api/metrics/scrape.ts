@@ -14,15 +14,15 @@ import { Caller } from '../access/caller.ts';
 import { SCRAPE_RULE } from '../access/rules.ts';
 import { type Figures, metricsText } from './metrics.ts';
 
-/** Scrapers are judged by this, as callers of the users' port are. */
+/** What is needed to authenticate a Prometheus scraper in the same way as an API client. */
 export interface ScrapeGate extends ConnectionRules {
   readonly access: AccessParts;
 }
 
-/** A socket shows its certificate only once. */
+/** Cached connection info per socket, because a socket's peer certificate can be read only once. */
 const lines = new WeakMap<Socket, ConnectionInfo>();
 
-/** Answers a request for `/metrics`. Without a gate anybody may read them. */
+/** Answers a request for `/metrics`. If `auth` is null, anybody may read them. */
 export async function scrape(
   request: IncomingMessage,
   gate: ScrapeGate | null,
@@ -44,7 +44,7 @@ async function refusalOf(
   if (authorization !== undefined) await caller.showToken(authorization);
   const refusal = caller.judge();
   if (refusal === null) return null;
-  // Only a new connection can show another certificate.
+  // Only a new connection can present another certificate.
   const answer = { body: `${refusal.message}\n`, headers: { connection: 'close' } };
   if (refusal.code === 'overloaded' || refusal.code === 'certificate_lapsed') {
     return { ...answer, status: 503 };

@@ -23,7 +23,8 @@ export function accessLogHandlers(log: AccessLog, serverId: number, report: Repo
     }),
     TrimAccessLog: asyncHandlers(report)(method.trimAccessLog, async (request, caller) => {
       const { name } = caller;
-      // Any other auditor could wipe out a call by making many more, and then claiming to have them.
+      // Otherwise any auditor could erase a call by making many more, and then claiming to have
+      // archived them.
       const mayAnybody = caller.rights() === ALL_RIGHTS && log.archivers.length > 0;
       if (log.archivers.includes(name) || mayAnybody)
         return { files: await log.trim(request.storedThrough) };

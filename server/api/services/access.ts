@@ -26,7 +26,7 @@ import { asyncHandlers } from './method-handler.ts';
 import type { ReadAllDeps } from './read-all.ts';
 import type { ServiceDeps } from './register.ts';
 
-/** A UTF-16 unit takes at most three bytes of UTF-8. */
+/** Maximum UTF-8 size of a caller name. A UTF-16 code unit takes at most 3 bytes. */
 const NAME_BYTES_MAX = 3 * NAME_CHARS_MAX;
 
 export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
@@ -102,6 +102,10 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
   };
 }
 
+/**
+ * Performs an operation that a second person has approved. `number` identifies its four-eyes
+ * request.
+ */
 async function carryOut(
   deps: ServiceDeps & ReadAllDeps,
   caller: Caller,
@@ -112,7 +116,8 @@ async function carryOut(
   if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
   if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, left);
   if (operation.change === 'archive') {
-    // The books may have changed since the request, and an older server may have taken it.
+    // Check again: the books may have changed since the request, or an older server may have
+    // accepted it.
     await checkHorizon(deps, caller, operation, left);
     return deps.archiving.store(operation, left);
   }
@@ -122,8 +127,8 @@ async function carryOut(
 }
 
 /**
- * Tells the approver what goes on after the answer. Goals come from the registry and not from the
- * plan, so that an approval that is repeated after a lost answer gets them too.
+ * Describes to the approver the cluster change that continues after the response. Target placements
+ * are read from the registry, not from the plan, so that a retried approval gets them too.
  */
 function changeMessage(
   asked: RightsChange | Operation,

@@ -8,6 +8,10 @@ import type { Caller } from '../access/caller.ts';
 
 export type { AdmissionQueue, AdmissionQueues } from '../../core/gateway/admission-queues.ts';
 
+/**
+ * Creates the admission queues for reads and writes, driven by a timer that runs only while they
+ * are in use.
+ */
 export function openQueues(
   gateway: GatewayRoom,
   onWritten?: AdmissionOptions['onAnswered'],
@@ -27,9 +31,9 @@ export function openQueues(
 }
 
 /**
- * A caller is its name, so that more connections win it nothing. Until rights are in force, nothing
- * but their connections tells programs without a certificate apart. Ask as soon as the gate has let
- * the call through, for this throws once the caller is refused.
+ * Returns the identity under which a call shares the admission queues: the caller's name, so that
+ * more connections gain it nothing, or its address if it has no distinguishing name. Call this
+ * right after authorization, because it may throw once the caller is refused.
  */
 export function askerOf(caller: Caller): Asker {
   const { name, line } = caller;

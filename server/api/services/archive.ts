@@ -9,7 +9,10 @@ import { asyncHandlers } from './method-handler.ts';
 import { type ReadAllDeps, readAllFor } from './read-all.ts';
 import type { ServiceDeps } from './register.ts';
 
-/** A horizon of the most units and rules fits. */
+/**
+ * Maximum size of a text field in an archive request. It fits the JSON of the largest archive
+ * horizon.
+ */
 const TEXT_BYTES_MAX = 64 << 10;
 const FEED_NAME = new RegExp(`^[^\\p{C}]{1,${FEED_NAME_CHARS_MAX}}$`, 'u');
 
@@ -29,7 +32,8 @@ export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
         ...(ignoredLedgers.length > 0 && { ignoredLedgers }),
       } as const;
       if (!(await checkHorizon(deps, caller, operation, left)) || dryRun) return {};
-      // The request's own line is cut within the horizon, so a request for approval needs this too.
+      // The call's own line is truncated inside the horizon, so log a readable one, also for a
+      // request that needs approval.
       await caller.writeLine(describe(operation), 'begun');
       await deps.access.administration.assertMayDoAlone(caller, operation);
       await archiving.store(operation, left);
@@ -47,7 +51,11 @@ export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
   };
 }
 
-/** The check is the same for every caller, and for a dry run. */
+/**
+ * Validates a proposed archive horizon against the books, and returns false if it is already in
+ * force. Concurrent checks are shared, because the result is the same for every caller and for a
+ * dry run.
+ */
 export function checkHorizon(
   deps: ServiceDeps & ReadAllDeps,
   caller: Caller,

@@ -18,7 +18,7 @@ import { EXPORT_UNREAD_MS_MAX, EXPORTS_MAX, EXPORTS_RESERVE, NOTE_BYTES_MAX } fr
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
-/** Streams need only this much of Exports. */
+/** The methods of `Exports` that the export streams use. */
 export type Exporting = Pick<Exports, 'seal' | 'hasTaken' | 'export' | 'backup' | 'answer'>;
 
 type Reader = Pick<Caller, 'onRefused'> & Partial<Pick<Caller, 'name'>>;
@@ -28,25 +28,32 @@ interface Begun {
   readonly piece: BundlePart | null;
 }
 
-/** This resolves once the caller has left or is refused. */
+/** Resolves once the caller has disconnected or is refused. */
 type Left = Promise<'left'>;
 
-/** Reads a request, and gives what begins its stream. */
+/** Decodes an export request, and returns the function that starts its stream. */
 type Reading = (request: Buffer) => (audit: Exporting, left: Left) => Promise<Begun>;
 
-/** A witness's job names a checkpoint of about 130 bytes for each log, also of former clusters. */
+/**
+ * Maximum size of a text field in an export request. A witness's request names a checkpoint of
+ * about 130 bytes for each audit log, including those of predecessor clusters.
+ */
 const EXPORT_BYTES_MAX = 512 << 10;
 
 const readExport: Reading = (bytes) => {
   const request = requestOf(decodeRequest(ExportRequestSchema, bytes, EXPORT_BYTES_MAX));
   return async (audit, left) => {
-    // An epoch must bind the latest erasures too. If none can be sealed, the verifier names those that are unbound.
+    // Seal an epoch so that it covers the latest erasures. If that fails, the verifier lists the
+    // uncovered ones.
     if (request.notes === true && request.to !== null) await audit.seal(0).catch(() => 0);
     return begin(audit, request, left);
   };
 };
 
-/** Takes the time of a cut whose last piece has left for a job that confirms none. */
+/**
+ * Receives the time of a backup increment (cut) once its last chunk is sent. Used only for backup
+ * jobs that don't call ConfirmBackup.
+ */
 type OnCutSent = (timeMs: number) => Promise<void>;
 
 function readBackup(bytes: Buffer, onSent: OnCutSent): ReturnType<Reading> {
@@ -60,7 +67,7 @@ function readBackup(bytes: Buffer, onSent: OnCutSent): ReturnType<Reading> {
       const piece = await pieces.next();
       if (piece?.path === CutFile.about) about.push(Buffer.from(piece.bytes));
       if (piece === null && lastPath === CutFile.manifest)
-        // The cut is worth more than its mark, for which the next run makes up.
+        // Don't fail the backup if its time can't be recorded: the next run records a later one.
         await onSent(Date.parse(JSON.parse(Buffer.concat(about).toString()).time)).catch(() => {});
       lastPath = piece?.path;
       return piece;
@@ -75,14 +82,17 @@ const readUnit: Reading = (bytes) => {
 };
 
 /**
- * Serves the streams of exports, backups and their units. Of each one piece is on its way: the next is made once
- * that has left.
+ * Serves the streams of audit exports, backups, and single units that other servers export. Each
+ * stream has one chunk in flight, and produces the next only after that is sent (backpressure).
  */
 export class ExportStreams {
   readonly #audit: Exporting | null;
   readonly #report: Report;
   readonly #places: Places<Call>;
-  /** A unit is sent for an export on another server, which has its caller's share and time limit. */
+  /**
+   * Whether the streams send single units to other servers. These have no per-caller quota or
+   * timeout, because the exporting server applies its own.
+   */
   readonly #isForUnits: boolean;
 
   constructor(audit: Exporting | null, report: Report, unitsMax?: number) {
@@ -160,7 +170,10 @@ function encode({ path, bytes }: BundlePart): Buffer {
   return encodeMessage(ExportResponseSchema, { path, content: bytes });
 }
 
-/** A piece may take long, so the export is closed as soon as its caller leaves. */
+/**
+ * Fetches an export's first chunk, and closes the export as soon as its caller disconnects, because
+ * a chunk may take long.
+ */
 async function withFirst(pieces: Pieces, left: Left): Promise<Begun> {
   let isOpen = true;
   const thread: Pieces = {
@@ -180,14 +193,15 @@ async function withFirst(pieces: Pieces, left: Left): Promise<Begun> {
 }
 
 /**
- * Gives the export with its first piece. Books that no seal covers yet are sealed before, and an epoch
- * that was just taken is waited for.
+ * Starts an audit export and fetches its first chunk. If no epoch seal (balance snapshot) covers
+ * the requested end yet, it first takes one, or waits for the one in progress.
  */
 async function begin(audit: Exporting, request: BundleRequest, left: Left): Promise<Begun> {
   const { to } = request;
   const first = () => withFirst(audit.export(request), left);
   if (to === null) {
-    // The bundle must not end at this seal: its checkpoint may cover later ones that others have taken.
+    // Don't end the bundle at this seal: its checkpoint may cover later seals that others have
+    // taken.
     await audit.seal(0);
     return first();
   }

@@ -20,7 +20,8 @@ export function auditHandlers(deps: ServiceDeps) {
     Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
       exports.openBackup(call, callerOf(call), (timeMs) => deps.archiving.reportBackup(timeMs)),
     ConfirmBackup: answer(method.confirmBackup, async ({ timeMs }) => {
-      // A mark never goes back, so one in the future would vouch for rows that are not booked yet.
+      // The recorded backup time never goes back, so one in the future would vouch for rows that
+      // are not booked yet.
       const nowMs = deps.topology().timeMs;
       await deps.archiving.reportBackup(Number(timeMs < nowMs ? timeMs : nowMs));
       return {};
@@ -46,7 +47,7 @@ export function auditHandlers(deps: ServiceDeps) {
       const known = heads.map(({ log, size, root }) => ({
         log,
         size: Number(size),
-        // The root goes to another thread. As a view it would take all of its request along.
+        // Copy the root for the audit thread. Posting a view would clone the whole request.
         root: Uint8Array.from(root),
       }));
       const cosignatures = await auditOf(deps).cosign(known);

@@ -11,13 +11,16 @@ import { Caller, type CallerDeps } from '../access/caller.ts';
 import { refusal } from '../access/refusals.ts';
 import type { Rule } from '../access/rules.ts';
 
-/** Only this call may create a ledger, so it needs the role operator too. */
+/**
+ * The one method of the service Bank that may create a ledger, and so also requires the role
+ * operator.
+ */
 export const OPENING = 'Bank/OpenInstitution';
 
 /**
- * The bank as it works for one caller during one call. It has the caller's name, and so its share
- * and its rate limit, but reads and books only in the ledgers of the call. It is refused as soon as
- * the caller would be.
+ * The identity under which the bank library calls the ledger on behalf of one caller, during one
+ * call. It has the caller's name, quota and rate limit, but rights only in the ledgers of that
+ * call. It is refused as soon as the caller would be.
  */
 export class BankAgent extends Caller {
   readonly ledgers: readonly number[];
@@ -25,7 +28,10 @@ export class BankAgent extends Caller {
   readonly #rights: Rights;
   #checked: Rights | null = null;
 
-  /** Without a ledger it reads all that the caller may. Throws unless the caller may make the call. */
+  /**
+   * With `ledger` null, it covers all ledgers that the caller may use. Throws unless the caller may
+   * make the call.
+   */
   constructor(deps: CallerDeps, principal: Caller, ledger: number | null) {
     super(deps, principal.line, principal.rule);
     const own = principal.rights();
@@ -33,7 +39,8 @@ export class BankAgent extends Caller {
     this.ledgers =
       ledger === null ? [...granted].filter((one) => mayUse(own, one, principal.rule)) : [ledger];
     this.#principal = principal;
-    // Without a ledger, lists and searches are merely empty, but a preview would do all its work.
+    // Without a usable ledger, lists and searches are merely empty, but a preview would do all its
+    // work.
     if (this.ledgers.length === 0 && this.rule.call === 'Bank/PreviewSchedule')
       throw this.#denied('any ledger');
     const roles: Role[] = isWrite(this.rule) ? ['reader', 'writer', 'lender'] : ['reader'];
@@ -77,7 +84,10 @@ export class BankAgent extends Caller {
   }
 }
 
-/** The bank of another server, which has judged its caller, as it reads some ledgers here. */
+/**
+ * A caller that may read the given ledgers, for reads that were authorized elsewhere: by another
+ * server's service Bank, or for a check that this server makes itself.
+ */
 export class RelayedAgent extends Caller {
   readonly #rights: Rights;
 
@@ -92,12 +102,15 @@ export class RelayedAgent extends Caller {
   }
 }
 
-/** Tells whether a call of the service Bank may book. */
+/** Whether a method of the service Bank may book transfers. */
 export function isWrite({ who }: Rule): boolean {
   return who.includes('writer');
 }
 
-/** Any answer of the bank may rest on accounts of every code, so a grant for some gives nothing. */
+/**
+ * Whether the rights allow this method of the service Bank in the ledger. A grant must cover all
+ * account codes, because any result may depend on all of them.
+ */
 function mayUse(rights: Rights, ledger: number, rule: Rule): boolean {
   const holds = (role: Role) => holdsWhole(rights, role, ledger);
   if (rule.call === OPENING && !rights.roles.has('operator')) return false;
@@ -105,7 +118,10 @@ function mayUse(rights: Rights, ledger: number, rule: Rule): boolean {
   return holds('reader') && (!isWrite(rule) || (holds('writer') && !isBarred(rights, ledger)));
 }
 
-/** The largest requests are read only for those who may open an institution. */
+/**
+ * Throws unless the caller is an operator, so that nobody else can make the server read
+ * OpenInstitution's very large requests.
+ */
 export function assertMayOpen(caller: Caller): void {
   if (caller.rights().roles.has('operator')) return;
   const text = `${caller.name} may not call ${OPENING}: ask an administrator for the role operator`;

@@ -47,7 +47,7 @@ export interface BankDeps {
   readonly onDefect: Report;
 }
 
-/** Another server may read this long for the first event of a ledger. */
+/** Timeout for a peer's RelayEvents call, which may have to scan far for a ledger's first event. */
 const RELAY_MS_MAX = 60_000;
 
 const LARGER_REQUESTS = new Map<DescMethod, number>([
@@ -61,7 +61,7 @@ const WRITES: readonly DescMethod[] = [
   Ledger.method.createTransfers,
   Cluster.method.createLedger,
 ];
-/** The bank can make these calls, and no others. */
+/** The allowlist of API methods that the bank library may call from its worker. */
 const LEDGER_CALLS: ReadonlyMap<string, DescMethod> = new Map(
   [
     ...WRITES,
@@ -79,7 +79,10 @@ const LEDGER_CALLS: ReadonlyMap<string, DescMethod> = new Map(
   ].map((method) => [`${method.parent.name}/${method.name}`, method]),
 );
 
-/** Serves the service Bank. This thread only judges the caller; the work is done in ../bank/. */
+/**
+ * Returns the handlers of the service Bank. They authorize, limit and log each call on the main
+ * thread; a worker runs the code in ../bank/.
+ */
 export function bankHandlers(deps: BankDeps): Record<string, Handler> {
   const places = new Places<Call>(BANK_CALLS_MAX, BANK_CALLS_MAX * CALLS_RESERVE);
   const answer = async (method: DescMethod, call: Call, left: AbortSignal) => {
@@ -106,7 +109,10 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
   return Object.fromEntries(handlers);
 }
 
-/** Writes the call's lines to the access log before it begins, and again with its outcome. */
+/**
+ * Runs a call between two sets of access-log lines: `begun` before it starts, and its outcome
+ * afterwards.
+ */
 async function logged(
   caller: Caller,
   details: readonly string[],
@@ -123,7 +129,10 @@ async function logged(
   return answer;
 }
 
-/** All responses have their status in field 1. */
+/**
+ * Returns the access-log outcome of a response of the service Bank. All of them have their status
+ * in field 1.
+ */
 function outcomeOf(response: Buffer): string {
   const reader = new BinaryReader(response);
   reader.tag();
@@ -148,8 +157,9 @@ function handlerWith(
 }
 
 /**
- * A request that names a ledger has it in field 1. The worker reads the rest. Null
- * stands for all ledgers that the caller may use.
+ * Returns the ledger that a request to the service Bank names, or null for all ledgers that the
+ * caller may use. Throws if the request is too large or malformed. Only field 1, the ledger, is
+ * decoded here.
  */
 function ledgerOf(method: DescMethod, request: Buffer): number | null {
   const bytesMax = LARGER_REQUESTS.get(method) ?? BANK_REQUEST_BYTES_MAX;
@@ -169,7 +179,10 @@ function ledgerOf(method: DescMethod, request: Buffer): number | null {
   return ledger;
 }
 
-/** Runs a call in the worker, and answers the calls that it makes of the ledger. */
+/**
+ * Runs a call of the service Bank in the worker, and serves the ledger calls that it makes as
+ * `agent`.
+ */
 export async function runJob(
   { jobs, handlerOf, calls, onDefect }: BankDeps,
   { name: method }: DescMethod,
@@ -178,7 +191,7 @@ export async function runJob(
   left: AbortSignal,
 ): Promise<Buffer | CallStatus> {
   const metadata = headersFor(agent);
-  // The bank reads with Evenkeel's own client, which takes longer answers than others do.
+  // The bank uses Evenkeel's own client, which accepts larger responses than other clients.
   metadata.set('user-agent', 'evenkeel-client');
   const failures: CallStatus[] = [];
   let hasWritten = false;
@@ -201,7 +214,7 @@ export async function runJob(
     } catch (error) {
       outcome = toReportedStatus(error, onDefect);
     }
-    // A view would be cloned with all of the buffer that it lies in.
+    // Copy the bytes, because posting a view would clone its whole buffer.
     if (Buffer.isBuffer(outcome)) return new Uint8Array(outcome);
     const { code, details, metadata: trailers } = outcome;
     const horizon = trailers?.get(Trailer.horizon)[0]?.toString();
@@ -218,8 +231,8 @@ export async function runJob(
 }
 
 /**
- * Asks the servers that a refusal names in turn. The refusal stands if none of them gives events, or
- * says that they are archived.
+ * Fetches a unit's events from the servers named in `refusal`, the error for a unit with no replica
+ * here. Returns the first response or "archived" error, or else the original refusal.
  */
 export async function eventsOfHolder(
   calls: BankDeps['calls'],
@@ -240,7 +253,10 @@ export async function eventsOfHolder(
   return refusal;
 }
 
-/** Serves Cluster/RelayEvents, by which the bank of another server reads the events of a unit. */
+/**
+ * Serves Cluster/RelayEvents, by which another server's service Bank reads the events of a unit
+ * that has a replica here.
+ */
 export function relayEventsHandler({ access, handlerOf, onDefect }: BankDeps): Handler {
   const { input, output } = Cluster.method.relayEvents;
   const answer = async (call: Call, left: AbortSignal): Promise<Buffer | CallStatus> => {
@@ -257,7 +273,10 @@ export function relayEventsHandler({ access, handlerOf, onDefect }: BankDeps): H
   return handlerWith(answer, onDefect);
 }
 
-/** Calls a handler of this server. A stream is ended after its first message. */
+/**
+ * Calls one of this server's handlers in-process, and returns its response or error. A stream is
+ * cancelled after its first message.
+ */
 function firstAnswer(
   handler: Handler,
   parts: { request: Buffer; metadata: Metadata; getDeadline: Call['getDeadline'] },
@@ -277,7 +296,10 @@ function firstAnswer(
   return promise;
 }
 
-/** That nothing of one step was done says nothing of the steps before it. */
+/**
+ * Removes the "nothing done" trailer from a step's error, because earlier steps of the same call
+ * may have written.
+ */
 function withoutNothingDone(failure: CallStatus): CallStatus {
   if (failure.metadata === undefined) return failure;
   const metadata = failure.metadata.clone();

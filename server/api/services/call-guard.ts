@@ -13,7 +13,7 @@ import { CALLS_MAX, REFUSAL_HELD_MS_MAX } from './limits.ts';
 import type { RefusedWork } from './refused-work.ts';
 import { type CallStatus, codeOf } from './status.ts';
 
-/** All calls of a server share these, whichever port they came by. */
+/** The limits and counters that all calls of a server share, whichever port they arrive on. */
 export interface CallLimits {
   readonly calls: Places<CallGuard>;
   readonly connections: ConnectionLimits;
@@ -21,11 +21,15 @@ export interface CallLimits {
   readonly refused: RefusedWork;
 }
 
+/**
+ * The statuses that are the caller's fault, and so are charged against its quota of refused
+ * requests.
+ */
 const OWN_FAULTS = [status.INVALID_ARGUMENT, status.PERMISSION_DENIED, status.UNAUTHENTICATED];
 
 /**
- * Authorizes one call and counts it against the limits. Each step calls `pass` if the call may go on,
- * and else `refuse`, which must lead to `end`.
+ * Authorizes one call, and counts it against the server's limits. Each stage calls `pass` if the
+ * call may continue, or else `refuse`, which must lead to `end`.
  */
 export class CallGuard {
   readonly caller: Caller;
@@ -34,7 +38,9 @@ export class CallGuard {
   readonly #refuse: (error: unknown) => void;
   #hasEnded = false;
   #isOverShare = false;
-  /** A unary call has this from its request until its end. */
+  /**
+   * Records a unary call's latency when it ends. Null before its request arrives, and for streams.
+   */
   #onEnd: ((outcome: string) => void) | null = null;
 
   constructor(
@@ -59,7 +65,7 @@ export class CallGuard {
     };
   }
 
-  /** The headers have come. */
+  /** Handles the call's headers: authorizes the caller and takes a call slot, then calls `pass`. */
   enter(authorization: string | undefined, pass: () => void): void {
     const letIn = () => {
       if (this.#admits() && this.#mayBeRead() && this.#takesPlace()) pass();
@@ -68,7 +74,7 @@ export class CallGuard {
     else void this.caller.showToken(authorization).then(letIn);
   }
 
-  /** Measures a unary call from now until its end. */
+  /** Starts measuring a unary call's latency, until its `end`. */
   time(request: Buffer, traceparent: unknown): void {
     const [{ caller }, arrivedMs] = [this, performance.now()];
     const firstId = () => caller.rule.input && firstIdIn(caller.rule.input, request);
@@ -84,9 +90,13 @@ export class CallGuard {
       });
   }
 
-  /** The request is whole. It is null if the caller has ended its side without one. */
+  /**
+   * Handles the complete request: authorizes again, logs an administrative call, then calls `pass`.
+   * `request` is null if the client half-closed without sending one.
+   */
   begin(request: Buffer | null, pass: () => void): void {
-    // Its caller has hung up while it was read, so that work was wasted like a refusal's.
+    // The caller disconnected while the request was read, so charge that wasted work like a
+    // refusal.
     if (this.#hasEnded) this.#limits.refused.charge(this.#payer, this.caller.requestBytes);
     if (!this.#admits() || !this.#mayBeRead()) return;
     this.caller.begunMs = performance.now();
@@ -94,7 +104,7 @@ export class CallGuard {
     else this.#record.begin(request).then(() => this.#admits() && pass(), this.#refuse);
   }
 
-  /** Gives the reason why the caller is refused by now, or null. */
+  /** Rechecks the caller's rights and connection limit. Returns the refusal, or null. */
   judge(): EvenkeelError | null {
     const { caller } = this;
     const { connections } = this.#limits;
@@ -103,17 +113,21 @@ export class CallGuard {
     );
   }
 
-  /** Only the first end is recorded. Gives the time for which the status must be held back. */
+  /**
+   * Records the call's end, the first time only. Returns how many ms to delay the status, which
+   * throttles callers whose large requests keep being refused.
+   */
   end(sent: CallStatus): number {
     const { code, details } = sent;
-    // A caller who has hung up still pays for the reading of its request.
+    // A caller that has disconnected is still charged for the reading of its request.
     if (this.#hasEnded) return this.#charge(code);
     this.#hasEnded = true;
     this.#onEnd?.(code === status.OK ? 'ok' : codeOf(sent));
     this.#onEnd = null;
     this.#limits.calls.giveBack(this.caller.name, this);
     this.#record.end(code, details);
-    // This costs nothing more, or the retries of good requests would keep their caller out for ever.
+    // An over-quota refusal is not charged, or retries of good requests would lock their caller out
+    // for ever.
     return this.#isOverShare ? REFUSAL_HELD_MS_MAX : this.#charge(code);
   }
 
@@ -122,7 +136,10 @@ export class CallGuard {
     return this.#limits.refused.charge(this.#payer, this.caller.requestBytes);
   }
 
-  /** As `askerOf`, but also for a caller who is refused. A stranger gains nothing by a new connection. */
+  /**
+   * The identity that is charged for refused requests. Like `requesterOf`, but it never throws, and
+   * an unauthenticated caller is charged by host, so reconnecting gains it nothing.
+   */
   get #payer(): string {
     const { name, line, lastRights } = this.caller;
     if (lastRights === ALL_RIGHTS && (name === '' || name === LOCAL)) return line.address;

@@ -1,6 +1,7 @@
 import { BLOCKED } from '../../../ledger/block.ts';
-// A chain stops at its first member that exists, so the ledger answers a retry with `exists` and then
-// `linked_event_failed`. Here the other members are looked up, so that the caller learns that they exist too.
+// Makes the retry of a linked chain report success for every transfer. A chain stops at its first
+// member that exists, so the ledger answers `exists` and then `linked_event_failed`. This file
+// looks up the other members to confirm that they exist too.
 import {
   AccountFlag,
   AccountWord,
@@ -23,10 +24,16 @@ import type { Gateway, GatewayDone, RequestHandle } from '../../core/gateway/api
 import { ArchivedError } from '../../core/reads/archived.ts';
 import { concat } from '../../core/words.ts';
 
-/** Writers need not be readers, so this gateway checks no rights. They learn only of events that they sent. */
+/**
+ * Lookups on the unrestricted gateway, because writers need not be readers. A writer learns only
+ * about accounts and transfers that it sent itself.
+ */
 export type Lookups = Pick<Gateway, 'lookupAccounts' | 'lookupTransfers'>;
 
-/** Accounts and transfers have their id, flags and timestamp at the same places, and the same `linked`. */
+/**
+ * Word offsets that account and transfer records have in common. Their `linked` flag is the same
+ * too.
+ */
 const { id: ID, codeAndFlags: CODE_AND_FLAGS, timestamp: TIMESTAMP } = TransferWord;
 const LINKED = TransferFlag.linked << 16;
 const RESOLVING = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer) << 16;
@@ -42,9 +49,10 @@ const KINDS = {
 } as const;
 
 /**
- * Calls `create`, and gives the status CHAIN_EXISTS to the later members of a chain that exist as they
- * were sent. The lookup needs the units of those members, and waits for them as their booking would.
- * A member that is archived can't be compared, and counts as existing, since no chain is done in part.
+ * Runs `create`. If a linked chain's first member already exists, it looks up the later members,
+ * and sets the status CHAIN_EXISTS on those stored exactly as sent. The lookup waits for their
+ * units, as booking would. An archived member can't be compared, and counts as existing because
+ * chains are atomic.
  */
 export function withChainRetries(
   lookups: Lookups,
@@ -86,13 +94,19 @@ export function withChainRetries(
   };
 }
 
-/** The lookup's own error may say that nothing was done, which is not true of the request. */
+/**
+ * Wraps a failed lookup as `unavailable`. The lookup's own error may claim that nothing was done,
+ * which is not true of the whole request.
+ */
 function unconfirmed(cause: EvenkeelError): EvenkeelError {
   const text = `the first member of a chain exists, but the others could not be looked up (${cause.message}); send the same request again`;
   return new EvenkeelError('unavailable', text, { cause });
 }
 
-/** Lists the events that follow an existing first member in its chain. */
+/**
+ * Returns the indexes of the chain members that failed only because the first member of their chain
+ * already exists.
+ */
 function laterMembers(
   records: Uint32Array,
   count: number,
@@ -106,7 +120,7 @@ function laterMembers(
     if (i > first && results[first * stride + ResultWord.status] === exists) members.push(i);
     if ((records[i * RECORD_WORDS + CODE_AND_FLAGS]! & LINKED) === 0) first = i + 1;
   }
-  // The last member of a chain without an end has a status of its own, which must stay.
+  // The last member of an unterminated chain has its own status, which must be kept.
   const { linked_event_failed } = TransferStatus;
   return members.filter((i) => results[i * stride + ResultWord.status] === linked_event_failed);
 }
@@ -118,10 +132,13 @@ function byId(rows: Uint32Array, words: number): Map<bigint, Uint32Array> {
   return found;
 }
 
-/** A stored post or void has the values of its pending transfer, so it can stand in for that. */
+/**
+ * Whether a stored transfer equals the requested one. A stored post or void contains its pending
+ * transfer's values, so it stands in for that in the comparison.
+ */
 function isSameTransfer(asked: Uint32Array, stored: Uint32Array): boolean {
   const { exists } = TransferStatus;
-  // `salvage` may have booked this chain as one with the next.
+  // Ignore a stored `linked` flag: `salvage` may have merged this chain with the next.
   const sent = asked.with(
     CODE_AND_FLAGS,
     asked[CODE_AND_FLAGS]! | (stored[CODE_AND_FLAGS]! & LINKED),

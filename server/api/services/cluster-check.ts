@@ -5,16 +5,20 @@ import type { Former } from '../../core/registry/former.ts';
 import type { Front } from './front.ts';
 import { toCallStatus } from './status.ts';
 
-/** A server's cluster, and those that it has succeeded. */
+/** A server's cluster, and the predecessor clusters that it replaced in disaster promotions. */
 export interface Lineage {
   readonly clusterId: string;
-  /** The oldest is first. This gives null while the server does not have the registry. */
+  /**
+   * Returns the predecessor clusters, oldest first, or null while the server has not loaded the
+   * cluster registry.
+   */
   readonly formers: () => readonly Former[] | null;
 }
 
 /**
- * Refuses calls that are meant for another cluster, before anything of them is read. A caller that
- * names a former cluster, or asks, is told this one. The usual call costs one comparison.
+ * Returns an interceptor that refuses calls addressed to another cluster, before their requests are
+ * read. A caller that names a predecessor cluster, or `any`, gets this cluster's id in the
+ * response. The usual call costs one comparison.
  */
 export function clusterCheck(front: Front, lineage: Lineage): ServerInterceptor {
   return (_method, call) => {
@@ -47,7 +51,10 @@ export function clusterCheck(front: Front, lineage: Lineage): ServerInterceptor 
   };
 }
 
-/** Gives the refusal of a call for the cluster `meant`, the headers to answer with, or null. */
+/**
+ * Checks the cluster id that a call names. Returns an error for a foreign cluster, the headers to
+ * respond with for a predecessor or `any`, or null if it names this cluster or none.
+ */
 export function judgeCluster(
   { clusterId, formers }: Lineage,
   meant: string | string[] | undefined,

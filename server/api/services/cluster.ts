@@ -51,7 +51,7 @@ export function clusterHandlers(deps: ServiceDeps) {
         if (limit > CROSSINGS_LISTED_MAX) {
           throw invalid(`limit: ${limit}, at most ${CROSSINGS_LISTED_MAX}`);
         }
-        // One crossing more than is given tells whether there are more.
+        // Fetch one extra crossing to learn whether there are more.
         const query = { unit: request.unitId, minAgeMs: request.minAgeMs, limit: limit + 1 };
         const rights = caller.rights();
         return gateway.openCrossings(query, (error, rows) =>
@@ -62,7 +62,7 @@ export function clusterHandlers(deps: ServiceDeps) {
     GetTrialBalance: trialBalanceHandler(deps),
     AddServer: change(method.addServer, ({ server, certName }) => {
       const { id = 0, zone = '', address = '', peerAddress = '' } = server ?? {};
-      // Only this server's view has all addresses: the registry lacks those of the first servers.
+      // Checked here, because the registry doesn't have the founding servers' addresses.
       const taken = topology().servers.find(
         (one) => one.id !== id && one.peerAddress === peerAddress,
       );
@@ -84,7 +84,10 @@ export function clusterHandlers(deps: ServiceDeps) {
   };
 }
 
-/** The registry is asked no longer once `left` is aborted. */
+/**
+ * Submits a cluster change to the registry, and resolves once it is made. Stops retrying when
+ * `signal` is aborted.
+ */
 export function changeCluster(
   { changes }: ServiceDeps,
   change: ClusterChange,

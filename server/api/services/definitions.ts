@@ -2,7 +2,8 @@ import type { DescService } from '@bufbuild/protobuf';
 import type { MethodDefinition } from '@grpc/grpc-js';
 
 /**
- * Describes a service for grpc-js. Messages stay bytes there, for each call has a codec of its own.
+ * Builds a grpc-js service definition that passes messages as raw bytes, because each handler has
+ * its own codec.
  */
 export function definitionOf({
   typeName,

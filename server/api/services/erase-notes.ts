@@ -9,11 +9,18 @@ import { asyncHandlers } from './method-handler.ts';
 import { answerOf, findNoteCopies, idWordsOf, type NoteCopies } from './note-copies.ts';
 import type { ServiceDeps } from './register.ts';
 
-/** So many ids fit into a line of the access log. */
+/** Number of transfer ids that fit into one line of the access log. */
 const IDS_PER_LINE = 48;
-/** An id with several copies gets the first of these statuses that one of them has. */
+/**
+ * Order of precedence of erasure statuses. A note stored on several transfers reports the first
+ * status that any of them has.
+ */
 const PRECEDENCE = [ErasureStatus.erased, ErasureStatus.alreadyErased, ErasureStatus.archived];
 
+/**
+ * Serves Ledger/EraseNotes. Under the four-eyes rule it makes a dry run, and files a request for
+ * approval if any note would be erased.
+ */
 export function eraseNotesHandler(deps: ServiceDeps) {
   const { authority, administration } = deps.access;
   return asyncHandlers(deps.onDefect)(Ledger.method.eraseNotes, async ({ ids }, caller, left) => {
@@ -37,17 +44,18 @@ export function eraseNotesHandler(deps: ServiceDeps) {
     const transfers = withNotes(given, results);
     if (isDryRun && results.some(({ status }) => status === ErasureStatus.erased)) {
       const ledgers = [...new Set(results.flatMap(({ ledgers }) => ledgers))].sort((a, b) => a - b);
-      // Four eyes are never switched off, so this rejects with `approval_needed`.
+      // The four-eyes rule can't be switched off, so this rejects with `approval_needed`.
       await administration.assertMayDoAlone(caller, { change: 'eraseNotes', transfers, ledgers });
     }
-    // A repeat only cleans the logs, and so needs no second person. The backup's erasure follows on one.
+    // Repeating an erasure only cleans the logs, so it needs no approval. Erasing from the backup
+    // starts with such a repeat.
     const repeats = given.filter((_, i) => results[i]!.status === ErasureStatus.alreadyErased);
     if (isDryRun && repeats.length > 0) await joined(repeats, false);
     return { results: results.map(({ status }) => ({ status })) };
   });
 }
 
-/** Carries out an erasure that a second person has approved. */
+/** Erases the transfer notes of a request that a second person has approved. */
 export function eraseApproved(
   deps: ServiceDeps,
   caller: Caller,
@@ -75,7 +83,7 @@ async function erase(
     );
     for (const [i, id] of part.entries()) results.set(id, answers[i]!);
     await record(caller, withNotes(part.map(hexOf), answers), isDryRun);
-    // The caller may go on to erase these in the backup.
+    // Log the archived ones too, because the caller may go on to erase them in the backup.
     const archived = part.filter((_, i) => answers[i]!.status === ErasureStatus.archived);
     await record(caller, archived.map(hexOf), true);
   }

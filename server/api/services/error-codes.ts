@@ -1,5 +1,5 @@
-// `toCallStatus` gives Evenkeel's own errors their code. Those that grpc-js makes pass no interceptor,
-// so they get theirs here.
+// Adds the error-code trailer to errors that grpc-js generates itself, which bypass the
+// interceptors. Evenkeel's own errors get theirs from `toCallStatus`.
 import {
   Server,
   type ServerInterceptingCall,
@@ -16,14 +16,17 @@ function withCode(sent: Partial<StatusObject>): StatusObject {
   return (isCoded ? own : withTrailer(own, Trailer.code, codeOf(own))) as StatusObject;
 }
 
-/** Must be among the first interceptors, which get the call of grpc-js itself. */
+/**
+ * Adds the error-code trailer to every failed call that lacks one. It patches the raw grpc-js call,
+ * so it must run before any interceptor that wraps that.
+ */
 export const codeErrors: ServerInterceptor = (_method, call) => {
   const send = call.sendStatus.bind(call);
   call.sendStatus = (sent) => send(sent.code === status.OK ? sent : withCode(sent as StatusObject));
   return call as ServerInterceptingCall;
 };
 
-/** Lets the refusal of an unknown method have its code too. */
+/** Patches the server so that its error for an unknown method has the error-code trailer too. */
 export function codeUnknownMethods(server: Server): Server {
   const respond = Reflect.get(Server.prototype, '_respondWithError') as (
     ...args: unknown[]

@@ -5,7 +5,10 @@ import { formatId } from '../../../client/index.ts';
 const ID_FIELD = /^(transfers|accounts|(account_|transfer_)?ids?)$/;
 const ID_BYTES_MAX = 16;
 
-/** Gives the first id of a request as commands print it. It reads no further, and never throws. */
+/**
+ * Returns the first account or transfer id in an encoded request, formatted as commands print it,
+ * or undefined. It reads no further, and never throws.
+ */
 export function firstIdIn(schema: DescMessage, bytes: Uint8Array): string | undefined {
   const field = schema.fields.find(({ name }) => ID_FIELD.test(name));
   try {
@@ -17,14 +20,14 @@ export function firstIdIn(schema: DescMessage, bytes: Uint8Array): string | unde
       }
       const value = Buffer.from(reader.bytes());
       if (field.message !== undefined) return firstIdIn(field.message, value);
-      // The service Bank has its ids as digits.
+      // The service Bank encodes its ids as decimal strings.
       if (schema.file.name.endsWith('/bank')) return /^\d{1,39}$/.exec(value.toString())?.[0];
       return value.length > ID_BYTES_MAX
         ? undefined
         : formatId(BigInt(`0x0${value.toString('hex')}`));
     }
   } catch {
-    // The caller has been told that its request is malformed.
+    // The request is malformed, which its handler reports to the caller.
   }
   return undefined;
 }

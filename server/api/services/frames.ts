@@ -1,10 +1,13 @@
-/** A gRPC message begins with a flag, and its length in four bytes. */
+/** Size of a gRPC message's prefix: a 1-byte compression flag and a 4-byte length. */
 export const HEADER_BYTES = 5;
 
 /**
- * Makes several gRPC messages pass for one, since an HTTP/2 write costs more than all the rest of
- * answering a transfer. Of a message grpc-js uses only `byteLength` and `copy`, and writes a header
- * before it. This `copy` writes all messages with their headers, the first over that of grpc-js.
+ * Joins several gRPC messages into one write, because an HTTP/2 write costs more than all the rest
+ * of answering a transfer.
+ *
+ * The result is a fake Buffer. grpc-js uses only `byteLength` and `copy` of a message, after
+ * writing a prefix for it. This `copy` writes every message with its own prefix, overwriting the
+ * one from grpc-js.
  */
 export function joinMessages(messages: readonly Buffer[]): Buffer {
   const first = messages[0]!;

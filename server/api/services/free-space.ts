@@ -4,15 +4,16 @@ import { without } from '../../core/placement/lists.ts';
 import type { LayoutPlan } from '../../core/placement/request.ts';
 import { withReconnect } from '../../system/net/reconnect.ts';
 
-/** Asks the server at this address for its view. */
+/** Calls GetTopology on the server at this address. */
 export type AskTopology = (address: string) => Promise<GetTopologyResponse>;
 
 type Unit = GetTopologyResponse['units'][number];
 type ViewOf = (server: number) => Promise<GetTopologyResponse>;
 
 /**
- * Throws `no_room` if a server that gains a replica by the plan can't take all books that it has yet to
- * fetch, and `server_silent` if it doesn't say. Replicas that leave it don't count, for they may go last.
+ * Checks that each server that gains a replica under the plan has disk space for all the books that
+ * it has yet to fetch. Throws `no_room` if not, or `server_silent` if it doesn't answer. Replicas
+ * that move away don't count as free space, because they may go last.
  */
 export async function assertFreeSpace(
   own: GetTopologyResponse,
@@ -48,7 +49,10 @@ async function assertTakes(viewOf: ViewOf, server: number, units: readonly Unit[
   throw new EvenkeelError('no_room', text);
 }
 
-/** The size is that of the first whole replica to tell one, for the server that the unit leaves may be dead. */
+/**
+ * Returns the size of a unit's books from the first complete replica that answers, because the
+ * server that the unit leaves may be dead.
+ */
 function booksBytesOf(viewOf: ViewOf, { id, placement }: Unit): Promise<bigint> {
   const { before, servers } = placement!;
   const sizes = (before.length > 0 ? before : servers).map(async (server) => {
@@ -62,12 +66,15 @@ function booksBytesOf(viewOf: ViewOf, { id, placement }: Unit): Promise<bigint> 
   });
 }
 
-/** A replica that is still fetching its books counts as none. */
+/**
+ * Returns a server's replica of the unit, or undefined if it has none or is still fetching its
+ * snapshot.
+ */
 function replicaIn({ units }: GetTopologyResponse, unit: number): Unit | undefined {
   return units.find(({ id, hasCopy, snapshot }) => id === unit && hasCopy && !snapshot);
 }
 
-/** Asks each server at most once. */
+/** Returns a function that fetches a server's view of the topology, at most once per server. */
 function viewsBy(own: GetTopologyResponse, ask: AskTopology): ViewOf {
   const views = new Map([[own.serverId, Promise.resolve(own)]]);
   return async (server) => {

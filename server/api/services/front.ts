@@ -62,39 +62,41 @@ const TOO_MANY_CALLS =
   'this server has the maximum number of calls open, and this connection more than its share. End some first';
 const LONG_HEADERS = 'the headers of the call are too long: send less metadata';
 
-/** HTTP/2 counts so many bytes for a header beside its name and value. */
+/** Overhead that HTTP/2 counts for each header, besides its name and value. */
 const HEADER_PAIR_BYTES = 32;
 
 interface Connection {
   readonly session: ServerHttp2Session;
   readonly socket: Socket;
   readonly line: ConnectionInfo;
-  /** The gate has let the first call in under this name. */
+  /**
+   * The caller name under which the connection's first call was authorized, or null before that.
+   */
   name: string | null;
   calls: number;
-  /** The server has looked so often since it refused the certificate. */
+  /** Number of sweeps since the connection's certificate was refused. */
   refusedLooks: number;
-  /** The server has looked so often since it ended the session. */
+  /** Number of sweeps since the server destroyed the session, while its socket is still open. */
   looks: number;
 }
 
-/** What HTTP/2 knows of a call, and grpc-js shows nobody. */
+/** The HTTP/2 side of a new call, which grpc-js doesn't expose. */
 export interface Arrival {
   readonly line: ConnectionInfo;
   readonly stream: Http2Stream;
   readonly headers: IncomingHttpHeaders;
 }
 
-/** grpc-js and HTTP/2 each have an object for a call. This is that of grpc-js. */
+/** The grpc-js side of a new call, to be paired with its HTTP/2 stream. */
 interface Taken {
   readonly call: ServerInterceptingCallInterface;
   readonly isStreaming: boolean;
 }
 
 /**
- * Bounds what clients hold open before any handler hears of it. grpc-js has no limits for that, so
- * this class watches the HTTP/2 server underneath, and brings both views of a call together by an
- * interceptor.
+ * Limits what clients can hold open before a handler sees it: connections, calls, header sizes and
+ * incomplete requests. grpc-js has no such limits, so this class watches the underlying HTTP/2
+ * server, and pairs each stream with its gRPC call through an interceptor.
  */
 export class Front {
   readonly #limits: FrontLimits;
@@ -102,22 +104,24 @@ export class Front {
   readonly #acceptor: Acceptor | null;
   readonly #unfinished: Unfinished;
   readonly #connections = new Map<ServerHttp2Session, Connection>();
-  /** Connections without a call are here, that which has been idle for longest first. */
+  /** The connections that have no open call, longest idle first. */
   readonly #idle = new Set<Connection>();
   readonly #openLines = new Map<ConnectionInfo, Connection>();
   readonly #named: Places<Connection>;
   /**
-   * With TLS, connections are here until the gate lets a call of theirs in, the oldest first.
-   * Anybody can keep health checks open, so these give way when the server is full.
+   * With TLS, the connections that have had no authorized call yet, oldest first. Anybody can keep
+   * health checks open, so these are evicted when the server is full.
    */
   readonly #strangers = new Map<ConnectionInfo, Connection>();
   #calls = 0;
   /**
-   * grpc-js runs its interceptors while HTTP/2 tells it of a stream. This front is told of the same
-   * stream next.
+   * The gRPC call whose HTTP/2 stream is about to be handled here. grpc-js runs its interceptors in
+   * its own listener for that stream, just before this class's listener.
    */
   #taken: Taken | null = null;
-  /** HTTP/2 tells of a socket, and next of its session, which shows nobody that socket. */
+  /**
+   * The socket that was just handed to HTTP/2. The session event that follows doesn't expose it.
+   */
   #accepted: Socket | null = null;
   #arriving: Arrival | null = null;
   #lookTimer: NodeJS.Timeout | undefined;
@@ -131,7 +135,10 @@ export class Front {
     this.#named = new Places(this.#limits.connections);
   }
 
-  /** Gives the call that is being set up. Only an interceptor may ask, and at once. */
+  /**
+   * The HTTP/2 side of the call that is being set up. Valid only synchronously within an
+   * interceptor.
+   */
   get arriving(): Arrival {
     if (this.#arriving === null) throw new Error('no call is being set up');
     return this.#arriving;
@@ -139,7 +146,9 @@ export class Front {
 
   readonly isOpen = (line: ConnectionInfo): boolean => this.#openLines.has(line);
 
-  /** The caller at this line has proved who it is. */
+  /**
+   * Records that a call on this connection was authorized under `name`. Only the first time counts.
+   */
   readonly welcome = (line: ConnectionInfo, name: string): void => {
     const connection = this.#openLines.get(line);
     if (connection?.name !== null) return;
@@ -152,20 +161,23 @@ export class Front {
     return this.#connections.size;
   }
 
-  /** Requests that have not come whole hold so much memory. */
+  /** Memory taken by requests that have not arrived completely. */
   get unfinishedBytes(): number {
     return this.#unfinished.bytes;
   }
 
-  /** The gRPC server needs these options if its HTTP/2 servers are given to `guard`. */
+  /**
+   * Returns the gRPC server options with this class's interceptor added. Required if `guard` is
+   * used.
+   */
   options(options: ServerOptions): ServerOptions {
-    // The interceptor is the last one, so that it ends calls by way of all others.
+    // It is the last interceptor, so that a status that it sends passes through all the others.
     return { ...options, interceptors: [...(options.interceptors ?? []), this.#intercept] };
   }
 
-  /** Must be called before the server has a connection. */
+  /** Applies the limits to an HTTP/2 server. Must be called before that has a connection. */
   readonly guard = (server: Http2Server): void => {
-    // HTTP/2 gets a connection only when it is known whether TLS lies between.
+    // Hand a socket to HTTP/2 only once it is known whether it uses TLS.
     const [speak] = server.listeners('connection') as [(socket: Socket) => void];
     const take = (socket: Socket) => {
       this.#accepted = socket;
@@ -177,24 +189,30 @@ export class Front {
     });
     server.on('session', (session) => this.#connected(session, this.#accepted!));
     server.on('stream', (stream, headers) => this.#called(stream as ServerHttp2Stream, headers));
-    // One timer serves all addresses, for looks are counted.
+    // One timer serves all addresses, because timeouts are counted in sweeps.
     this.#lookTimer ??= setInterval(() => this.look(), this.#limits.lookMs).unref();
     server.once('close', () => clearInterval(this.#lookTimer));
   };
 
-  /** Ends the connections that gRPC has not got yet. Call it when the server stops listening. */
+  /**
+   * Closes the connections that have not been handed to gRPC yet. Call it when the server stops
+   * listening.
+   */
   close(): void {
     this.#acceptor?.close();
   }
 
-  /** Ends calls whose clients stand still, and connections that clients keep from ending. */
+  /**
+   * Periodic check that ends stalled requests, connections with refused certificates, and ended
+   * sessions that their clients keep open.
+   */
   look(): void {
     this.#unfinished.look();
     for (const connection of this.#connections.values()) {
       sendAwayIfRefused(connection);
       if (!connection.session.destroyed) continue;
       connection.looks += 1;
-      // Node itself waits for ever for a client to read what was sent before.
+      // Node would wait for ever for the client to read what was already sent.
       if (connection.looks > CLOSING_LOOKS_MAX) connection.socket.destroy();
     }
   }
@@ -232,18 +250,21 @@ export class Front {
     if (this.#connections.size <= this.#limits.connections) return;
     const hasManyStrangers = this.#strangers.size > this.#limits.connections * STRANGERS_SHARE;
     if (hasManyStrangers && this.#dropStranger((one) => one !== connection)) return;
-    // The newcomer is the last of the idle ones, and goes only if all others are at work.
+    // The new connection is last among the idle ones, so it is evicted only if all others are busy.
     const [longest] = this.#idle;
     if (longest === connection && this.#dropOverShare()) return;
-    // Other connections may come before this one is closed, and must not choose it again.
+    // More connections may arrive before this one is closed, and must not pick it again.
     this.#idle.delete(longest!);
     this.#strangers.delete(longest!.line);
-    // Node would give what a newcomer has sent already to its session, even if that has ended.
+    // Discard what the new connection has sent, or Node would pass it to the destroyed session.
     if (longest === connection && socket.readableLength > 0) socket.read();
     longest!.session.destroy();
   }
 
-  /** Closes the newest connection of a name that has more than half of all, and tells whether one has. */
+  /**
+   * Closes the newest connection of a caller that holds more than half of the limit. Returns
+   * whether there was one.
+   */
   #dropOverShare(): boolean {
     const newest = this.#named.yieldingTo('');
     if (newest === undefined || this.#named.heldBy(newest.name!) <= this.#limits.connections / 2)
@@ -253,7 +274,10 @@ export class Front {
     return true;
   }
 
-  /** Closes the oldest connection of a stranger that `mayGo`, and tells whether there was one. */
+  /**
+   * Closes the oldest unauthenticated connection that satisfies `mayGo`. Returns whether there was
+   * one.
+   */
   #dropStranger(mayGo: (one: Connection) => boolean): boolean {
     const stranger = this.#strangers.values().find(mayGo);
     if (stranger === undefined) return false;
@@ -263,7 +287,10 @@ export class Front {
     return true;
   }
 
-  /** A stranger takes the place only of another that has as many calls. */
+  /**
+   * Evicts an unauthenticated connection to free call slots for `connection`, and returns whether
+   * it could. If that is unauthenticated too, the victim must have at least as many calls.
+   */
   #makesRoomFor(connection: Connection): boolean {
     const callsMin = this.#strangers.has(connection.line) ? connection.calls : 1;
     return this.#dropStranger((one) => one !== connection && one.calls >= callsMin);
@@ -300,7 +327,7 @@ export class Front {
     const isStreaming = taken?.isStreaming ?? false;
     const endFor = (excess: Excess) => {
       const text = EXCESS_TEXTS[excess];
-      // A stream may have had other messages, of which something was begun.
+      // A stream's earlier messages may have begun, so it can't be told that nothing was done.
       end(stream, taken, isStreaming ? overloaded(`${text}, and ask again`) : unbegun(text));
     };
     const request = this.#unfinished.begin({ connection, isStreaming, stream, end: endFor });
@@ -312,8 +339,9 @@ export class Front {
 }
 
 /**
- * Only a new handshake can show a new certificate, and clients keep a connection for as long as
- * they may. One that never had a good certificate is given time to hear why.
+ * Gracefully closes a connection whose certificate is refused, because only a new handshake can
+ * present another, and clients never reconnect by themselves. If the certificate was never valid,
+ * the client first gets time to learn why.
  */
 function sendAwayIfRefused(connection: Connection): void {
   const { line, session } = connection;
@@ -327,7 +355,7 @@ function hasLapsed(line: ConnectionInfo): boolean {
   return proof.kind === 'refused' && proof.hasLapsed === true;
 }
 
-/** Tells the client that it may ask again as if for the first time. */
+/** Creates an `overloaded` error which says that nothing of the request was begun. */
 function unbegun(text: string): EvenkeelError {
   return overloaded(`${text}; nothing of this request was begun: ask again`, true);
 }
@@ -337,11 +365,11 @@ function overloaded(text: string, nothingDone = false): EvenkeelError {
   return new EvenkeelError('overloaded', message, { nothingDone });
 }
 
-/** Tells the client, and then resets the stream: the client might never end its side. */
+/** Sends the error, and then resets the stream, because the client might never close its side. */
 function end(stream: ServerHttp2Stream, taken: Taken | null, error: EvenkeelError): void {
   const reset = () => stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-  // A client that doesn't read its answers would never hear of the error, and the stream would
-  // wait.
+  // A client that doesn't read its responses would never get the error, and the stream would stay
+  // open.
   if (stream.writableLength > 0) {
     reset();
     return;

@@ -28,7 +28,10 @@ import { CALLS_MAX, CALLS_RESERVE } from './limits.ts';
 import { RefusedWork } from './refused-work.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
-/** An interceptor shares nothing with the handler of its call but the object of its headers. */
+/**
+ * Each call's `Caller`, keyed by its headers object, the only thing that an interceptor shares with
+ * the handler.
+ */
 const callers = new WeakMap<Metadata, Caller>();
 
 const LEFT: CallStatus = {
@@ -36,14 +39,17 @@ const LEFT: CallStatus = {
   details: 'the caller disconnected; the call may have been carried out',
 };
 
-/** Gives a handler the caller whom the gate has let through. */
+/** Returns the authorized caller of a call. Throws if the call bypassed the `Authorizer`. */
 export function callerOf({ metadata }: { readonly metadata: Metadata }): Caller {
   const caller = callers.get(metadata);
   if (caller === undefined) throw new Error('a call has gone past the gate');
   return caller;
 }
 
-/** Gives the headers of calls that this server makes to its own handlers, for a caller it has let in. */
+/**
+ * Returns headers for an in-process call to one of this server's handlers, which then sees `caller`
+ * as already authorized.
+ */
 export function headersFor(caller: Caller): Metadata {
   const metadata = new Metadata();
   callers.set(metadata, caller);
@@ -52,31 +58,42 @@ export function headersFor(caller: Caller): Metadata {
 
 const DENIALS = [status.PERMISSION_DENIED, status.UNAUTHENTICATED];
 
-/** A unary call that has come by another port than gRPC's. */
+/** A unary call that arrived over the JSON or console port instead of gRPC. */
 export interface WholeCall {
   readonly line: ConnectionInfo;
   readonly rule: Rule;
   readonly authorization: string | undefined;
   readonly traceparent?: unknown;
-  /** Gives the request, or why there is none. It is asked once the caller has been let in. */
+  /**
+   * Reads the request, or returns the error that prevented it. Called only after the caller is
+   * authorized.
+   */
   readonly request: (caller: Caller) => Promise<Buffer | CallStatus>;
-  /** The size of the request as it was announced, or 0. */
+  /** The request's declared size (Content-Length), or 0 if none was declared. */
   readonly bytes: number;
-  /** Reads a denied request whose size was not announced, and gives that size. */
+  /**
+   * Drains a denied request that declared no size, and returns its size so that the caller is
+   * charged for it.
+   */
   readonly discard?: () => Promise<number>;
-  /** The port aborts this when the caller waits no longer. */
+  /** Aborted when the caller disconnects. */
   readonly left: AbortSignal;
 }
 
 /**
- * Every call passes here before its handler. Its caller is judged when the headers come, again when
- * the request is whole, for a client may hold that back, and regularly while a stream is open.
+ * Authorizes every call before its handler runs. It checks when the headers arrive, again when the
+ * request is complete (a client may delay that), and periodically while a stream is open.
  */
 export class Gate {
   readonly front: Front;
-  /** The open connections of other ports count against a grant's limit too. */
+  /**
+   * The open connections to the JSON and console ports, which also count against a grant's
+   * connection limit.
+   */
   readonly #otherLines = new Set<ConnectionInfo>();
-  /** A socket shows its certificate only once. */
+  /**
+   * Cached connection info per socket, because a socket's peer certificate can be read only once.
+   */
   readonly #lines = new WeakMap<Socket, ConnectionInfo>();
   readonly #access: AccessParts;
   readonly #limits: CallLimits;
@@ -84,7 +101,7 @@ export class Gate {
   constructor(front: Front, access: AccessParts, latency = new Latency()) {
     this.front = front;
     this.#access = access;
-    // The front shares calls among connections. Names are known only here.
+    // The connection limiter divides calls among connections. Caller names are known only here.
     this.#limits = {
       calls: new Places(CALLS_MAX, CALLS_MAX * CALLS_RESERVE),
       connections: new ConnectionLimits((line) => front.isOpen(line) || this.#otherLines.has(line)),
@@ -101,7 +118,10 @@ export class Gate {
     return gatedCall(method, call, open, welcome, arriving.headers[TRACE_HEADER]);
   };
 
-  /** Gives the line of a connection to another port. `rules` is null on a server without TLS. */
+  /**
+   * Returns the connection info for a socket of the JSON or console port, and tracks it until it
+   * closes. `rules` is null on a server without TLS.
+   */
   otherLineOf(socket: Socket, rules: ConnectionRules | null): ConnectionInfo {
     const known = this.#lines.get(socket);
     if (known !== undefined) return known;
@@ -112,11 +132,14 @@ export class Gate {
     return line;
   }
 
-  /** Has `handler` answer the call if its caller may make it. Gives the response, or why not. */
+  /**
+   * Authorizes a call from an HTTP port, and runs the gRPC `handler` for it. Returns the response
+   * or the error status.
+   */
   serve(call: WholeCall, handler: handleUnaryCall<Buffer, Buffer>): Promise<Buffer | CallStatus> {
     const { promise, resolve } = Promise.withResolvers<Buffer | CallStatus>();
     const metadata = new Metadata();
-    // Unary handlers use no more of a call than this.
+    // Unary handlers use only these members of a call.
     const getDeadline = () => Number.POSITIVE_INFINITY;
     const handled = Object.assign(new EventEmitter(), { metadata, getDeadline });
     const end = (outcome: Buffer | CallStatus) => {
@@ -161,7 +184,7 @@ export class Gate {
 
 type Open = (refuse: (error: unknown) => void) => CallGuard;
 
-/** Takes a call of gRPC through its guard, step by step as its parts come. */
+/** Wraps a gRPC call so that each stage (headers, request, end) passes through its `CallGuard`. */
 function gatedCall(
   streams: { readonly requestStream: boolean; readonly responseStream: boolean },
   call: ServerInterceptingCallInterface,
@@ -177,7 +200,7 @@ function gatedCall(
     const refusal = guard.judge();
     if (refusal === null) return;
     clearInterval(timer);
-    // The request was good, and its stream must end at once.
+    // The request itself was valid, so don't charge for it: that would delay the end of the stream.
     caller.requestBytes = 0;
     caller.onRefused(refusal);
   };
@@ -207,7 +230,7 @@ function gatedCall(
       begin({
         onReceiveMetadata,
         ...(!streams.requestStream && oneRequest),
-        // grpc-js tells of every end of a call in this way, also after its status.
+        // grpc-js reports every end of a call in this way, even after its status was sent.
         onCancel: () => end(LEFT),
       }),
     sendStatus: (sent, send) => after(end(sent as CallStatus), () => send(sent)),

@@ -7,12 +7,12 @@ const NAMES = [
   'evenkeel.v1.Cluster',
   'evenkeel.v1.Audit',
 ] as const;
-/** Health checks tell of these services. */
+/** The service names that gRPC health checks report on. '' is the server as a whole. */
 export type HealthName = (typeof NAMES)[number];
 
 /**
- * Passes every unknown service name on to the health service as `unknown`, because that service
- * keeps each name that was ever watched, and anybody may send one of a megabyte.
+ * Maps every unknown service name in a health watch to `unknown`. The health service keeps each
+ * watched name for ever, and anybody may send one of a megabyte.
  */
 export const knownHealthNames: ServerInterceptor = ({ path }, call) => {
   if (path !== '/grpc.health.v1.Health/Watch') return call as ServerInterceptingCall;

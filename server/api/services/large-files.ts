@@ -5,8 +5,9 @@ import { OPENING_REQUEST_BYTES_MAX } from './limits.ts';
 const OPENING_PATH = `/${Bank.typeName}/${Bank.method.openInstitution.name}`;
 
 /**
- * Lets OpenInstitution alone have a larger request than other calls. grpc-js has one limit for a whole
- * server, and copies it into each call. Only the first interceptor gets that call.
+ * Raises the request size limit for Bank/OpenInstitution only. grpc-js copies one server-wide limit
+ * into each call, so this patches the raw call, and must run before any interceptor that wraps
+ * that.
  */
 export const takeLargeFiles: ServerInterceptor = ({ path }, call) => {
   if (path === OPENING_PATH) {

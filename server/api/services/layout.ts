@@ -17,7 +17,10 @@ import { assertFreeSpace } from './free-space.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
 
-/** These calls change the zones, where units live, and what commits rest on. */
+/**
+ * Returns the handlers that change the cluster's layout: zones, placement of units, full replicas
+ * and the commit rule.
+ */
 export function layoutHandlers(deps: ServiceDeps) {
   const { method } = Cluster;
   const answer = asyncHandlers(deps.onDefect);
@@ -94,7 +97,10 @@ export function layoutHandlers(deps: ServiceDeps) {
   };
 }
 
-/** Makes the change, unless one with this id was made before. */
+/**
+ * Makes a layout change, after checking disk space or the arbiter where needed, and returns its
+ * plan. Idempotent by `id`.
+ */
 export async function changeLayout(
   deps: ServiceDeps,
   change: LayoutChange,
@@ -102,7 +108,7 @@ export async function changeLayout(
   left: AbortSignal,
 ): Promise<LayoutPlan> {
   if (['moveUnit', 'placeUnit', 'balance', 'setKeepers'].includes(change.change)) {
-    // The registry's own refusals come first, for they say more than a lack of room.
+    // Make a dry run first, because the registry's own refusals say more than a lack of free space.
     const plan = await ask(deps, { id, change, isTrial: true }, left);
     await assertFreeSpace(deps.topology(), deps.askTopology, plan);
   }
@@ -118,7 +124,10 @@ export async function changeLayout(
   return ask(deps, { id, change, isTrial: false }, left);
 }
 
-/** The registry is asked no longer once `left` is aborted. */
+/**
+ * Submits a layout request to the cluster registry, and returns its plan. Stops retrying when
+ * `signal` is aborted.
+ */
 function ask(
   { changes }: ServiceDeps,
   request: LayoutRequest,

@@ -1,108 +1,174 @@
-/** A full request, 8,190 transfers with every field set, has 1,269,452 bytes. */
+/** Maximum size of a gRPC request. 8,190 transfers with every field set take 1,269,452 bytes. */
 export const REQUEST_BYTES_MAX = 1_310_720;
 
-/** Clients of gRPC take so much in one message unless told otherwise. */
+/** Maximum size of a response to third-party clients: gRPC's default limit on received messages. */
 export const ANSWER_BYTES_MAX = 4 << 20;
 
 /**
- * A signed note in a request of the audit log has a line of about 100 bytes for each server that
- * signed it.
+ * Maximum size of a signed checkpoint (a C2SP signed note) in a request. It has a line of about 100
+ * bytes per signing server.
  */
 export const NOTE_BYTES_MAX = 64 << 10;
 
-/** The server reads no further message of a SubmitTransfers stream while so many are unanswered. */
+/** Number of unanswered messages at which the server stops reading a SubmitTransfers stream. */
 export const STREAM_REQUESTS_MAX = 4_096;
-/** The transfers of a stream's unanswered messages are 65,536 at most. */
+/**
+ * Bytes of unanswered transfers at which the server stops reading a SubmitTransfers stream. That is
+ * at most 65,536 transfers.
+ */
 export const STREAM_RECORD_BYTES_MAX = 8 << 20;
 
-/** The server reads no further message of a stream while so many of its messages have not begun. */
+/**
+ * Number of messages waiting for admission at which the server stops reading a SubmitTransfers
+ * stream.
+ */
 export const STREAM_WAITING_MAX = 256;
-/** The server bundles at most so many messages of one read before it asks for their admission. */
+/**
+ * Maximum single-transfer messages of a stream that are coalesced before they enter the admission
+ * queue.
+ */
 export const STREAM_BUNDLED_MAX = 1_024;
 
-/** A client may send so much ahead of the server's reading, on a stream and on a connection. */
+/** The HTTP/2 flow-control window, for each stream and each connection. */
 export const WINDOW_BYTES = 4 << 20;
 /**
- * The server pings each client so often. Clients of other languages answer an idle connection's
- * ping only every 5 s.
+ * Interval of the keepalive pings to each client. Clients in other languages answer a ping on an
+ * idle connection only every 5 s.
  */
 export const KEEPALIVE_MS = 5_000;
 /**
- * A client whose line was cut without a word gives back its places, above all its event streams,
- * after a ping and this time.
+ * Timeout for the reply to a keepalive ping. After it, a silently lost client's connection is
+ * closed, which frees its slots, above all its event streams.
  */
 export const KEEPALIVE_TIMEOUT_MS = 10_000;
 export const CALLS_PER_CONNECTION_MAX = 1_024;
 /**
- * A call is refused if its connection has more open than the server has places left, so that others
- * always get some.
+ * Maximum open calls per server. A call is also refused if its connection has more open than remain
+ * free, so that other connections always get some.
  */
 export const CALLS_MAX = 32_768;
-/** A name that is alone leaves this part of the calls, and of the calls of Bank, to others. */
+/**
+ * Fraction of the call slots, and of those for the service Bank, that a single caller must leave
+ * free for others.
+ */
 export const CALLS_RESERVE = 1 / 8;
-/** One connection too many takes the place of the one that is longest without a call. */
+/**
+ * Maximum client connections per port. A new one beyond it normally evicts the connection that has
+ * been idle longest.
+ */
 export const CONNECTIONS_MAX = 4_096;
-/** HTTP/2 counts 32 bytes for each header beside its name and value. */
+/** Maximum size of a call's headers, counted as HTTP/2 does: name, value and 32 bytes each. */
 export const HEADER_BYTES_MAX = 16 << 10;
 
 /**
- * Some hundred of the largest requests may be here in part. Beyond it the connection that has held
- * most for longest loses some.
+ * Memory limit for partly received requests, about 100 of the largest. Beyond it, requests are
+ * ended, starting with the connection that has held the most for longest.
  */
 export const UNFINISHED_BYTES_MAX = 128 << 20;
 /**
- * Node needs so much to keep a piece of a message beside its bytes, which a client may send one by
- * one.
+ * Node's memory overhead for each buffered chunk of a request. It is counted because a client may
+ * send one byte at a time.
  */
 export const PIECE_BYTES = 256;
-/** The server looks so often for requests that have not come whole. */
+/**
+ * Interval of the sweep for stalled requests and lingering connections. Their timeouts are counted
+ * in sweeps.
+ */
 export const UNFINISHED_LOOK_MS = 1_000;
-/** A request is ended if nothing more of it came for so many looks. */
+/** Number of 1-second sweeps without a new byte after which an incomplete request is ended. */
 export const STANDSTILL_LOOKS_MAX = 30;
-/** A request that trickles in is ended after so many looks. */
+/** Number of 1-second sweeps after which a request that is still trickling in is ended. */
 export const TRICKLE_LOOKS_MAX = 300;
-/** A connection that the server has ended may wait for so many looks for its client to read. */
+/**
+ * Number of 1-second sweeps that a connection ended by the server may wait for its client to read
+ * the rest.
+ */
 export const CLOSING_LOOKS_MAX = 10;
-/** A connection whose certificate was refused is asked to leave after so many looks. */
+/**
+ * Number of 1-second sweeps after which a connection with a refused certificate is closed
+ * gracefully.
+ */
 export const REFUSED_LOOKS_MAX = 5;
 
-/** Each event stream holds a message of at most 256 KiB, or 1 MiB with notes, and 4.3 MiB of balances. */
+/**
+ * Maximum WatchEvents streams per server. Each holds a message of at most 256 KiB (1 MiB with
+ * transfer notes), and 4.3 MiB of balances.
+ */
 export const WATCH_STREAMS_MAX = 32;
-/** A name may have so many exports. Each has a thread of its own, with a hash of every account. */
+/**
+ * Maximum concurrent audit exports or backups per caller. Each has its own thread, with a hash of
+ * every account.
+ */
 export const EXPORTS_MAX = 2;
-/** A server takes so many more from other names, so that one name's exports can't keep out a backup. */
+/**
+ * Extra export slots beyond EXPORTS_MAX for other callers, so that one caller's exports can't block
+ * a backup.
+ */
 export const EXPORTS_RESERVE = 1;
-/** An export holds a snapshot of the books open, and is ended if its reader takes nothing for this long. */
+/**
+ * Timeout after which an export whose client reads nothing is ended, because it holds a read
+ * snapshot of the books open.
+ */
 export const EXPORT_UNREAD_MS_MAX = 600_000;
-/** A server sends so many units at once for the exports of others, each from a thread of its own. */
+/**
+ * Maximum units that a server sends at once for other servers' exports. Each has its own thread.
+ */
 export const EXPORTED_UNITS_MAX = 4;
-/** Streams that have caught up look for news so often. One look is two comparisons. */
+/**
+ * Interval at which caught-up event streams poll for new events. One poll costs two comparisons.
+ */
 export const WATCH_LOOK_MS = 25;
-/** A stream that is to say when it has caught up asks the unit's leader so often. */
+/**
+ * Interval at which an event stream that reports being caught up asks the unit's leader for its
+ * current position.
+ */
 export const WATCH_CAUGHT_UP_MS = 1_000;
-/** Such a stream sends a cursor without an event at most so often, because readers store each one. */
+/**
+ * Minimum interval between cursors that an event stream sends without an event, because readers
+ * store each one.
+ */
 export const WATCH_CURSOR_MS = 3_600_000;
 /**
- * Strangers may keep this part of the connections of a full server. A caller with a token is a
- * stranger until its first call, and needs the time to make it.
+ * Fraction of a full server's connections that may stay unauthenticated without being evicted
+ * first. A caller with a token is unauthenticated until its first call, and needs time to make it.
  */
 export const STRANGERS_SHARE = 1 / 8;
 
-/** A server has at most so many calls of the service Bank under way, shared among its callers. */
+/** Maximum concurrent calls of the service Bank per server, shared fairly among callers. */
 export const BANK_CALLS_MAX = 1_024;
-/** A hundred names and a hundred ids fit in a request of the service Bank many times over. */
+/**
+ * Maximum size of an ordinary request to the service Bank. It fits 100 names and 100 ids many times
+ * over.
+ */
 export const BANK_REQUEST_BYTES_MAX = 64 << 10;
-/** ImportLoans takes 512 loans, and one with every field at its longest has some 450 bytes. */
+/**
+ * Maximum size of an ImportLoans or ImportDeposits request: 512 loans of at most about 450 bytes
+ * each.
+ */
 export const IMPORT_REQUEST_BYTES_MAX = 256 << 10;
-/** OpenInstitution takes as large a file as commands read, beside its other fields. */
+/**
+ * Maximum size of an OpenInstitution request: the largest file that commands read, plus the other
+ * fields.
+ */
 export const OPENING_REQUEST_BYTES_MAX = (4 << 20) + 64;
 
-/** A caller's refused requests are answered at this rate, if they are larger than a payment. */
+/**
+ * Rate to which one caller's invalid or denied requests are throttled, by delaying their errors.
+ * Requests up to REFUSED_BYTES_FREE, such as a single payment, are exempt.
+ */
 export const REFUSED_BYTES_PER_SECOND = 256 << 10;
 export const REFUSED_BYTES_FREE = 2 << 10;
-/** Decoders give up after a number of values, so a larger request costs little more than this. */
+/**
+ * Maximum bytes charged for one refused request. Decoders give up after a number of values, so a
+ * larger request costs little more.
+ */
 export const REFUSED_BYTES_COUNTED_MAX = 64 << 10;
-/** A caller saves up the rate of so long a time. */
+/**
+ * Burst allowance for a caller's refused requests, as time at the rate REFUSED_BYTES_PER_SECOND.
+ */
 export const REFUSED_SAVED_MS = 8_000;
-/** A refusal waits at most this long. A caller that is further behind has no large request read. */
+/**
+ * Maximum delay of the error for a refused request. A caller that owes more delay has its large
+ * requests refused unread.
+ */
 export const REFUSAL_HELD_MS_MAX = 2_000;

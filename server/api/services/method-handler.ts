@@ -6,18 +6,21 @@ import type { RequestHandle } from '../../core/gateway/api.ts';
 import type { Caller } from '../access/caller.ts';
 import { handler, type Report } from './unary.ts';
 
-/** `response` makes the answer. Callers leave it out where the answer has no fields. */
+/**
+ * Completes a call with an error, or with the message that `response` builds. Omit `response` for
+ * an empty message.
+ */
 type Reply<Output extends DescMessage> = (
   error: EvenkeelError | null,
   response?: () => MessageInitShape<Output>,
 ) => void;
 
-/** A request that was answered at once has nothing to cancel. */
+/** The handle for a request that has nothing to cancel. */
 const ANSWERED: RequestHandle = { cancel: () => {} };
 
 /**
- * Serves a call by its generated messages. It does so without a door, also while the gateway is
- * full: then operators need these calls most.
+ * Builds a unary handler that uses the generated protobuf messages. It bypasses the admission
+ * queues, because operators need these calls most when the gateway is full.
  */
 export function methodHandler<Input extends DescMessage, Output extends DescMessage>(
   { input, output }: { readonly input: Input; readonly output: Output },
@@ -38,7 +41,10 @@ export function methodHandler<Input extends DescMessage, Output extends DescMess
   });
 }
 
-/** Makes handlers that answer by a promise. `left` is aborted when the caller waits no longer. */
+/**
+ * Returns a factory for unary handlers written as async functions. Their `signal` is aborted when
+ * the caller disconnects or times out.
+ */
 export function asyncHandlers(report: Report, textBytesMax?: number) {
   return <Input extends DescMessage, Output extends DescMessage>(
     method: { readonly input: Input; readonly output: Output },

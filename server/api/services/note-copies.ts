@@ -12,25 +12,31 @@ import { ArchivedError } from '../../core/reads/archived.ts';
 import type { TransferQuery } from '../../core/reads/query.ts';
 import { rowTimestampOf } from '../../core/reads/row.ts';
 
-/** The transfers that store the note which a caller knows by one id. */
+/**
+ * All transfers that store a copy of one transfer's note (its remittance data), which an erasure
+ * must cover.
+ */
 export interface NoteCopies {
-  /** The caller's id comes first. */
+  /** The ids of the transfers, starting with the one that the caller named. */
   readonly ids: readonly bigint[];
-  /** Archiving may have deleted further ones. */
+  /** Whether further copies may exist among archived transfers. */
   readonly isArchived: boolean;
 }
 
-/** The members of a chain have consecutive timestamps. */
+/** Maximum span of the timestamps within a linked chain, whose transfers have consecutive ones. */
 export const CHAIN_NS = BigInt(EVENTS_PER_REQUEST_MAX);
 
-/** The cluster or a backup has these records of transfers. */
+/** Where to search for the copies of a transfer note: the cluster or a backup. */
 export interface CopySource {
   lookUp(ids: readonly bigint[]): Promise<Uint32Array[]>;
-  /** Gives the transfers with a note in the chain of this order. */
+  /**
+   * Returns the transfers with a note in the chain of a loan order. `head` is the transfer that has
+   * the order's id.
+   */
   membersOf(head: Uint32Array): Promise<NoteCopies>;
 }
 
-/** Finds the copies that the cluster has in the allowed ledgers. */
+/** Finds, for each id, the cluster's transfers that store its note, within the allowed ledgers. */
 export function findNoteCopies(
   gateway: Gateway,
   ids: readonly bigint[],
@@ -49,8 +55,9 @@ export function findNoteCopies(
 }
 
 /**
- * A post or void without a note shows that of its pending transfer, and a loan order has copies of its
- * note on several transfers whose ids the lender never sees. This finds them.
+ * Finds, for each id, all transfers that store its note. A post or void without a note shows its
+ * pending transfer's, and a loan order copies its note to several transfers whose ids the lender
+ * never sees.
  */
 export async function copiesIn(source: CopySource, ids: readonly bigint[]): Promise<NoteCopies[]> {
   const rows = new Map((await source.lookUp(ids)).map((row) => [fieldsOf(row).id, row]));
@@ -111,7 +118,7 @@ export function idWordsOf(ids: readonly bigint[]): Uint32Array {
   return Uint32Array.from(ids.flatMap(u128Words));
 }
 
-/** Asks the gateway, and cancels the request if the caller has left. */
+/** Turns a gateway request into a promise, and cancels the request when `signal` is aborted. */
 export function answerOf<Answer>(
   left: AbortSignal,
   ask: (done: (error: Error | null, answer: Answer) => void) => RequestHandle,

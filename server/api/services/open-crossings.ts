@@ -11,7 +11,10 @@ import type { IsInside } from '../../core/access/scope.ts';
 import { bytesAt } from '../../core/codec/values.ts';
 import { CROSSING_WORDS, CrossingWord } from '../../core/unit/open-crossings.ts';
 
-/** Each row has CROSSING_WORDS. The page has the first `limit` of them. */
+/**
+ * Builds the response that lists unfinished cross-unit transfers, from the first `limit` rows of
+ * CROSSING_WORDS each. Accounts and amounts are hidden where the caller may not read them.
+ */
 export function openCrossingsPage(
   rows: Uint32Array,
   limit: number,
@@ -42,8 +45,9 @@ export function openCrossingsPage(
 }
 
 /**
- * Only this server's replicas are asked for an account's code. Crossings are listed when a unit
- * doesn't answer, so the list must not wait for another unit.
+ * Whether the caller may see a cross-unit transfer's accounts and amount. Account codes are looked
+ * up only in local replicas, because the list is needed when a unit is down, and must not wait for
+ * one.
  */
 function mayRead(rows: Uint32Array, record: number, rights: Rights, isInside: IsInside): boolean {
   const ledgers = [ALL_LEDGERS, rows[record + TransferWord.ledger]!];

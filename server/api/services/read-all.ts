@@ -15,7 +15,10 @@ import type { BankDeps } from './bank.ts';
 import { RelayedAgent } from './bank-agent.ts';
 import { headersFor } from './gate.ts';
 
-/** Makes a call to this server as a reader of all ledgers. Rejects with `unavailable` if it fails. */
+/**
+ * Makes an in-process call to this server as a reader of all ledgers. Rejects with `unavailable` if
+ * it fails.
+ */
 export type ReadAll = <Input extends DescMessage, Output extends DescMessage>(
   method: DescMethodUnary<Input, Output>,
   request: MessageInitShape<Input>,
@@ -23,7 +26,10 @@ export type ReadAll = <Input extends DescMessage, Output extends DescMessage>(
 
 export type ReadAllDeps = Pick<BankDeps, 'access' | 'handlerOf'>;
 
-/** Lets the server check a request against books that its caller may not read. Pass no answer on. */
+/**
+ * Returns a reader of all ledgers, with which the server validates a request against books that its
+ * caller may not read. Never pass its results on to the caller.
+ */
 export function readAllFor(
   { access, handlerOf }: ReadAllDeps,
   caller: Caller,
@@ -32,6 +38,7 @@ export function readAllFor(
   return readAs(new RelayedAgent(access, caller, [ALL_LEDGERS]), handlerOf, left);
 }
 
+/** Returns a function that makes in-process calls to this server's handlers as `reader`. */
 export function readAs(
   reader: Caller,
   handlerOf: ReadAllDeps['handlerOf'],

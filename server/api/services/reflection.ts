@@ -8,7 +8,10 @@ import { file_evenkeel_v1_bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { file_evenkeel_v1_cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { file_evenkeel_v1_ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 
-/** The reflection service shows clients these descriptions of all that they can call. */
+/**
+ * Returns the encoded descriptors that gRPC reflection serves: the public services and the health
+ * check.
+ */
 export function fileDescriptors(): Uint8Array[] {
   const ours = [
     file_evenkeel_v1_ledger,
@@ -18,7 +21,7 @@ export function fileDescriptors(): Uint8Array[] {
     file_evenkeel_v1_access,
     file_evenkeel_v1_access_log,
   ];
-  // The types of grpc-health-check leave out what proto-loader has put there.
+  // The types of grpc-health-check omit the descriptors that proto-loader attaches.
   const { requestType } = health.Check as unknown as {
     readonly requestType: { readonly fileDescriptorProtos: readonly Buffer[] };
   };

@@ -7,21 +7,28 @@ import {
 } from './limits.ts';
 
 /**
- * Counts the work of reading requests that are then refused. The doors miss it, because they share
- * what is under way, and such a request ends as it begins. Holding back the refusal slows a program
- * that sends them in a loop, and still tells it what is wrong.
+ * Throttles callers whose large requests keep being refused, with a token bucket of bytes per
+ * caller. Admission control misses that work, because such a request ends as it begins. Delaying
+ * the error slows a program that sends them in a loop, and still tells it what is wrong.
  */
 export class RefusedWork {
-  /** Each caller has paid for its refusals at this time. The one refused longest ago comes first. */
+  /**
+   * By caller, the time at which its refused requests will be paid off. The least recently refused
+   * caller is first.
+   */
   readonly #paidMs = new Map<string, number>();
 
-  /** True if a request of this size must be refused unread. */
+  /**
+   * Whether the caller has had so many refusals that a request of this size must be refused unread.
+   */
   isOverShare(caller: string, bytes: number): boolean {
     if (bytes <= REFUSED_BYTES_FREE) return false;
     return (this.#paidMs.get(caller) ?? 0) - performance.now() > REFUSAL_HELD_MS_MAX;
   }
 
-  /** Gives the time for which the refusal of a request of this size is held back. */
+  /**
+   * Charges the caller for a refused request of this size. Returns how many ms to delay the error.
+   */
   charge(caller: string, bytes: number): number {
     if (bytes <= REFUSED_BYTES_FREE) return 0;
     const nowMs = performance.now();
@@ -29,7 +36,7 @@ export class RefusedWork {
     const costMs = (1_000 * Math.min(bytes, REFUSED_BYTES_COUNTED_MAX)) / REFUSED_BYTES_PER_SECOND;
     const owedMs = Math.max(this.#paidMs.get(caller) ?? earliestMs, earliestMs) + costMs - nowMs;
     this.#paidMs.delete(caller);
-    // A caller that has waited for all its refusals is within its share again.
+    // Cap the debt, so that a caller that has waited out its delays is within its quota again.
     this.#paidMs.set(caller, nowMs + Math.min(owedMs, 1.5 * REFUSAL_HELD_MS_MAX));
     for (const [other, paidMs] of this.#paidMs) {
       if (paidMs > earliestMs) break;

@@ -58,7 +58,7 @@ import { type Feeds, WatchStreams } from './watch.ts';
 
 export const SERVER_OPTIONS: ServerOptions = {
   interceptors: [plainStatuses],
-  // Nobody can ask for its records, which cost each call and each message.
+  // Nobody can query channelz here, and it costs time for every call and message.
   'grpc.enable_channelz': 0,
   'grpc.max_receive_message_length': REQUEST_BYTES_MAX,
   'grpc.max_concurrent_streams': CALLS_PER_CONNECTION_MAX,
@@ -67,7 +67,10 @@ export const SERVER_OPTIONS: ServerOptions = {
   'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
 };
 
-/** Makes the server of the users' port. It must be bound with `front.guard`. */
+/**
+ * Creates the gRPC server for clients, with its interceptors. It must be bound with the `guard` of
+ * its connection limiter.
+ */
 export function createUserServer(gate: Gate, lineage: Lineage, options = SERVER_OPTIONS): Server {
   const interceptors = [
     takeLargeFiles,
@@ -88,12 +91,15 @@ export interface ServiceDeps {
   readonly changes: Pick<ClusterChanges, 'make' | 'changeLayout'>;
   readonly topology: () => GetTopologyResponse;
   readonly askTopology: AskTopology;
-  /** Runs this server's part in a check of an arbiter, or asks the server at an address for its part. */
+  /**
+   * Runs this server's part of a test of the arbiter's bucket or, given `address`, has that server
+   * run its part.
+   */
   readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<Probed>;
   readonly calls: BankDeps['calls'];
   readonly feeds: Feeds;
   readonly slotOwners: Uint16Array;
-  /** A server without an audit log has null here. */
+  /** The audit log, or null if the server has none. */
   readonly audit: Audit | null;
   readonly archiving: {
     check(operation: ArchiveOperation, read: ReadAll): Promise<boolean>;
@@ -101,22 +107,28 @@ export interface ServiceDeps {
     reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void>;
     reportBackup(timeMs: number): Promise<void>;
   };
-  /** Takes errors that clients see only as INTERNAL. */
+  /** Receives unexpected errors, which clients see only as INTERNAL. */
   readonly onDefect: Report;
-  /** Is told how long each answered write has taken. */
+  /**
+   * Receives the latency of each answered write request, and the number of messages that it
+   * covered.
+   */
   readonly onWritten?: ((tookMs: number, messages: number) => void) | undefined;
 }
 
 export interface ServicesHandle {
-  /** Must be closed when the server stops. */
+  /** The worker for the service Bank. It must be closed when the server stops. */
   readonly jobs: JobThread;
   readonly allowances: Allowances;
-  /** Sets what health checks say of "", Ledger and Bank. They begin as not serving. */
+  /**
+   * Sets the health status of the whole server (""), Ledger and Bank. They start as not serving.
+   */
   setServing(serving: boolean): void;
-  /** Gives the handler of a unary method, for calls that come by another port than gRPC's. */
+  /** Returns a method's handler, for calls that arrive over HTTP or from within the server. */
   handlerOf(method: DescMethod): handleUnaryCall<Buffer, Buffer>;
 }
 
+/** Adds all of Evenkeel's services, reflection and health checks to the gRPC server. */
 export function registerServices(server: Server, deps: ServiceDeps): ServicesHandle {
   const { gateway, feeds, onDefect } = deps;
   const slab = new Slab();

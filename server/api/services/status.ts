@@ -5,14 +5,14 @@ import { ArchivedError } from '../../core/reads/archived.ts';
 import { ElsewhereError } from '../../system/net/elsewhere.ts';
 import { UnknownKeyError } from '../access/refusals.ts';
 
-/** A client gets to see this much of an error. */
+/** A call's gRPC status, as the client sees it. */
 export interface CallStatus {
   readonly code: status;
   readonly details: string;
   readonly metadata?: Metadata;
 }
 
-/** Ports that speak HTTP/1.1 answer with these, and with 500 for any other status. */
+/** The HTTP status for each gRPC status, on the JSON and console ports. All others map to 500. */
 export const HTTP_STATUSES: Readonly<Partial<Record<status, number>>> = {
   [status.INVALID_ARGUMENT]: 400,
   [status.UNAUTHENTICATED]: 401,
@@ -24,11 +24,14 @@ export const HTTP_STATUSES: Readonly<Partial<Record<status, number>>> = {
   [status.UNAVAILABLE]: 503,
 };
 
-/** gRPC's own retry policies understand this trailer. */
+/** The trailer that makes gRPC's built-in retry policies wait 500 ms. */
 const RETRY_LATER = new Metadata();
 RETRY_LATER.set('grpc-retry-pushback-ms', '500');
 
-/** Clients rely on these codes: ledger.proto lists them. */
+/**
+ * Converts an error to its gRPC status and trailers. Clients rely on this mapping, which
+ * ledger.proto documents. Unexpected errors become INTERNAL, without their text.
+ */
 export function toCallStatus(error: unknown): CallStatus {
   if (!(error instanceof EvenkeelError))
     return { code: status.INTERNAL, details: 'internal error' };
@@ -48,7 +51,10 @@ export function toCallStatus(error: unknown): CallStatus {
   return error.nothingDone ? withTrailer(callStatus, Trailer.nothingDone, error.code) : callStatus;
 }
 
-/** Gives an error's stable code. One that has none of its own goes by its status. */
+/**
+ * Returns an error's stable code from its trailer, or else the name of its gRPC status in lower
+ * case.
+ */
 export function codeOf({ code, details, metadata }: CallStatus): string {
   if (details.startsWith('Received message larger than max')) return 'message_too_large';
   return metadata?.get(Trailer.code)[0]?.toString() ?? status[code].toLowerCase();
@@ -156,11 +162,11 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'rights_unknown':
     case 'certificate_lapsed':
     case 'access_log_failed':
-    // Clients that don't know the trailer with the servers go on to their next address.
+    // Clients that ignore the trailer with the servers then try their next address.
     case 'no_copy':
     case 'not_keeper':
       return { code: status.UNAVAILABLE, details };
-    // DEADLINE_EXCEEDED would mean that the client's own time is up, and that it should give in.
+    // DEADLINE_EXCEEDED would tell the client that its own time is up, and that it should give up.
     case 'outcome_unknown':
       return { code: status.UNAVAILABLE, details: `outcome_unknown: ${details}` };
     default:

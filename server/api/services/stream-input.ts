@@ -15,16 +15,25 @@ import { REQUEST_BYTES_MAX } from './limits.ts';
 const SUBMIT_PATH = `/${Ledger.typeName}/${Ledger.method.submitTransfers.name}`;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** An interceptor shares nothing with the handler of its call but the object of its headers. */
+/**
+ * Each call's raw HTTP/2 body, keyed by its headers object, the only thing that an interceptor
+ * shares with the handler.
+ */
 const bodies = new WeakMap<Metadata, Readable>();
 
 export interface InputEvents {
   readonly onMessage: (bytes: Buffer) => void;
-  /** No message follows. `error` says why the next one can't be read, if there is one. */
+  /**
+   * Called when no more messages follow. `error` says why the next one can't be read, or is null at
+   * a normal end.
+   */
   readonly onEnd: (error: EvenkeelError | null) => void;
 }
 
-/** The messages of a stream. None is delivered while it is paused, nor from within `resume`. */
+/**
+ * Flow control for a stream's incoming messages. None is delivered while it is paused, nor
+ * synchronously from `resume`.
+ */
 export interface StreamInput {
   pause(): void;
   resume(): void;
@@ -32,9 +41,9 @@ export interface StreamInput {
 }
 
 /**
- * Takes the body of each uncompressed SubmitTransfers call away from grpc-js, which spends more on
- * reading a message than the gateway does on booking it. Headers, deadline, cancellation, answers
- * and status stay with grpc-js.
+ * Returns an interceptor that takes the body of each uncompressed SubmitTransfers call away from
+ * grpc-js, which spends more on reading a message than the gateway does on booking it. Headers,
+ * deadline, cancellation, responses and status stay with grpc-js.
  */
 export function takeSubmitBodies(front: Front): ServerInterceptor {
   return ({ path }, call) => {
@@ -55,7 +64,7 @@ export function takeSubmitBodies(front: Front): ServerInterceptor {
   };
 }
 
-/** Starts to read a call's messages. The first event comes after this function has returned. */
+/** Starts reading a call's messages. No event fires before this function has returned. */
 export function readInput(
   call: ServerDuplexStream<Buffer, Buffer>,
   events: InputEvents,
@@ -70,14 +79,22 @@ export function readInput(
   return reader;
 }
 
-/** Cuts the body of a call into messages. It copies only those that lie in several chunks. */
+/**
+ * Splits a call's raw body into gRPC messages. Only messages that span several chunks are copied.
+ */
 class BodyReader implements StreamInput {
   readonly #body: Readable;
   readonly #events: InputEvents;
-  /** The bytes from `#at` on have not been delivered. While there are any, the body is paused. */
+  /**
+   * The current chunk, undelivered from `#at` on. While undelivered bytes remain, the body is
+   * paused.
+   */
   #bytes = NO_BYTES;
   #at = 0;
-  /** The start of a message, which needs `#missingBytes` more before it is looked at again. */
+  /**
+   * The chunks of an incomplete message, which needs `#missingBytes` more before it is parsed
+   * again.
+   */
   #pieces: Buffer[] = [];
   #missingBytes = 0;
   #isPaused = true;
@@ -107,7 +124,7 @@ class BodyReader implements StreamInput {
     });
   }
 
-  /** Whatever comes from now on is thrown away. */
+  /** Stops reading, and discards everything buffered or still to come. */
   readonly close = (): void => {
     this.#isClosed = true;
     this.#bytes = NO_BYTES;
@@ -137,7 +154,10 @@ class BodyReader implements StreamInput {
     }
   };
 
-  /** The flag for compression means nothing in a call without an encoding, as in grpc-js. */
+  /**
+   * Delivers the next message, or buffers it if it is incomplete. Like grpc-js, it ignores the
+   * compression flag in a call without an encoding.
+   */
   #deliverNext(): void {
     const bytes = this.#bytes;
     const start = this.#at + HEADER_BYTES;

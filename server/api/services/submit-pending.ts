@@ -1,4 +1,5 @@
-// The unanswered messages of a SubmitTransfers stream (submit.ts), and the requests that carry them.
+// The unanswered messages of a SubmitTransfers stream (submit.ts), and the gateway requests that
+// carry them.
 
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket } from '../../core/gateway/admission.ts';
@@ -6,7 +7,10 @@ import type { LedgerGateway, RequestHandle } from '../../core/gateway/api.ts';
 import { type BundlePart, hasResult, isAboutOne } from '../../core/gateway/bundle.ts';
 import { isRefusal } from '../access/refusals.ts';
 
-/** A message was read at this time. Its transfers have these traces, from the number `first` on. */
+/**
+ * When a stream message was read, and its trace contexts, the first of which belongs to sequence
+ * number `first`.
+ */
 interface Arrival {
   readonly ms: number;
   readonly first: number;
@@ -14,50 +18,63 @@ interface Arrival {
 }
 
 /**
- * What gets one answer: a message, which has one number however many transfers it has, or a part of
- * a client's bundle.
+ * Transfers of a SubmitTransfers stream that get one response. Either an ordinary message, which
+ * has one sequence number however many transfers it has, or a part of a message that the client
+ * coalesced, with one number per transfer.
  */
 export interface Pending extends BundlePart {
-  /** These three shrink when some transfers of a part end before the rest. `records` keeps all. */
+  /**
+   * Number of transfers. `count`, `numbers` and `bytes` shrink when some transfers of a coalesced
+   * part finish early, while `records` keeps them all.
+   */
   count: number;
   numbers: readonly number[];
   bytes: number;
   readonly arrival: Arrival;
-  /** It has taken this many bytes on the wire. */
+  /** Its size on the wire in bytes, which is its cost in the admission queue. */
   readonly cost: number;
   readonly balances: boolean;
   readonly anyOrder: boolean;
   request: Request | null;
   /**
-   * A shared request has left it without a result. It may have reached the books, so it is sent again
-   * through this gateway, whatever has become of the caller's rights.
+   * Set if a coalesced request ended without a result for this transfer. It may have been booked,
+   * so it is resent through this gateway even if the caller has lost its rights since.
    */
   begunBy: LedgerGateway | null;
   response: Buffer | null;
   error: unknown;
 }
 
-/** One request to the gateway. If it has several members, each is a message of one transfer. */
+/**
+ * One request from a stream to the gateway. If it has several members, each is a message of one
+ * transfer.
+ */
 export interface Request {
   members: Pending[];
   readonly cost: number;
-  /** It has begun with these numbers. Those at the indexes in `open` have not ended. */
+  /**
+   * The sequence numbers that the request began with. `open` has the indexes of those that have not
+   * ended.
+   */
   numbers: readonly number[];
   open: readonly number[];
-  /** The results so far of a shared request. */
+  /** The results so far, if the request is coalesced. */
   results: Uint32Array;
   place: AdmissionTicket | null;
-  /** This is set while the request is under way. */
+  /** Cancels the request while it is in the gateway. Null before and afterwards. */
   handle: RequestHandle | null;
   begunMs: number | null;
 }
 
-/** True if the request holds transfers that have nothing to do with each other. */
+/** Whether the request coalesces independent transfers, each with its own sequence number. */
 export function isShared({ numbers }: Request): boolean {
   return numbers.length > 1;
 }
 
-/** These transfers, which ascend, have ended in the request: some with a result, and some without. */
+/**
+ * Marks the transfers at the ascending indexes `events` as ended in the request. Splits them into
+ * those with a result in `words` (`finished`) and those without.
+ */
 export function closeSome(
   request: Request,
   events: readonly number[],
@@ -72,7 +89,10 @@ export function closeSome(
   return { finished, unfinished };
 }
 
-/** Leaves a part of a client's bundle with its open transfers, and gives the bytes that this frees. */
+/**
+ * Shrinks a part of a client's coalesced message to the transfers that are still open. Returns the
+ * bytes freed.
+ */
 export function shrinkToOpen(part: Pending, { numbers, open }: Request): number {
   const bytesLeft = Math.floor((part.records.byteLength * open.length) / numbers.length);
   const freed = part.bytes - bytesLeft;
@@ -82,7 +102,7 @@ export function shrinkToOpen(part: Pending, { numbers, open }: Request): number 
   return freed;
 }
 
-/** Both lists ascend, and the first holds all of the second. */
+/** Returns `all` without `some`. Both must be ascending, and `some` a subset of `all`. */
 function without(all: readonly number[], some: readonly number[]): number[] {
   const rest: number[] = [];
   for (let i = 0; i < all.length; i += 1) if (all[i] !== some[i - rest.length]) rest.push(all[i]!);
@@ -98,14 +118,20 @@ export function isUnderWay({ request, begunBy, response, error }: Pending): bool
   return hasBegun && response === null && error === null;
 }
 
-/** True if the message has not reached the books. */
+/**
+ * Whether the message has certainly not reached the books: it has not started, or its caller was
+ * refused.
+ */
 export function isUnbegun(pending: Pending): boolean {
   const { response, error, begunBy } = pending;
   if (begunBy !== null) return false;
   return isRefusal(error) || (response === null && error === null && !isUnderWay(pending));
 }
 
-/** True also for a message that the gateway has refused for its content. */
+/**
+ * Whether the message has certainly booked nothing: it has not started, or was refused for its
+ * caller or an unknown ledger.
+ */
 export function isUnbooked(pending: Pending): boolean {
   const { error, begunBy } = pending;
   return (

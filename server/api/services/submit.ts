@@ -57,7 +57,10 @@ import { type Report, toReportedStatus } from './unary.ts';
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
 const NO_WORDS = new Uint32Array(0);
-/** A busy stream writes so often several times a second. */
+/**
+ * Number of writes after which the set of waiting messages is rebuilt, to shorten GC pauses. On a
+ * busy stream that is several times a second.
+ */
 const RENEW_EVERY = 16;
 const TAKES_BUNDLES = new Metadata();
 TAKES_BUNDLES.set(BUNDLES_HEADER, BUNDLES_WITH_NOTES);
@@ -72,16 +75,19 @@ export interface SubmitDeps {
 }
 
 /**
- * Serves one SubmitTransfers stream. Messages of one transfer that are read in one turn of the
- * event loop share a request to the gateway if they have the same route (bundle.ts). Every other
- * message is a request of its own. If a shared request is refused for its content, or some of its
- * transfers have to wait, those without a result are sent again one by one.
+ * Serves one SubmitTransfers stream.
  *
- * Answers go back in the order of the messages, but for those that may come in any, and the first
- * error ends the stream in its turn. All answers that are ready when a write has left share the next.
+ * Single-transfer messages that are read in one event-loop iteration and have the same route are
+ * coalesced into one gateway request (bundle.ts). Every other message is its own request. If a
+ * coalesced request is refused for its content, or some of its transfers must wait, those without a
+ * result are resent one by one.
  *
- * A refusal for the caller's rights waits until all that was begun is answered, and no later message
- * begins. Such a caller can't ask again, so no outcome may be left unknown.
+ * Responses are sent in message order, unless the client allows any order, and the first error ends
+ * the stream at its position. All responses that are ready when a write completes share the next
+ * write.
+ *
+ * If the caller loses its rights, no later message begins, and the refusal waits until everything
+ * begun is answered. Such a caller can't retry, so no outcome may stay unknown.
  */
 export class SubmitStream {
   readonly #call: Call;
@@ -89,21 +95,26 @@ export class SubmitStream {
   readonly #deps: SubmitDeps;
   readonly #asker: Asker;
   readonly #caller: Caller;
-  /** Messages wait here in order of arrival, until their answers are written. */
+  /** The messages whose responses are not written yet, in order of arrival. */
   #waiting = new Set<Pending>();
-  /** The pieces of a part that was split stand at the end, until the next flush sorts them in. */
+  /**
+   * Whether a split has appended messages to `#waiting` out of order. The next flush sorts them in.
+   */
   #hasSplit = false;
-  /** The messages that were read in this turn, grouped into requests, and how many they are. */
+  /**
+   * The single-transfer messages read in this event-loop iteration, grouped into coalesced
+   * requests.
+   */
   #bundled: Pending[][] = [];
   #bundledMessages = 0;
   #bundledBytes = 0;
-  /** The newest of these groups for each route. */
+  /** For each route, the newest group of messages that is being coalesced. */
   #byRoute = new Map<number, Pending[]>();
-  /** The door counts the requests that wait for admission. They hold so many more messages. */
+  /** Messages waiting for admission beyond the one per request that the admission queue counts. */
   #moreWaiting = 0;
-  /** Messages that are done, and whose answers may overtake others. */
+  /** Finished messages whose responses may be sent out of order. */
   #ahead: Pending[] = [];
-  /** The write under way answers these messages. */
+  /** The messages whose responses are in the write in progress. */
   #sending: readonly Pending[] = [];
   #recordBytes = 0;
   #received = 0;
@@ -111,13 +122,22 @@ export class SubmitStream {
   #offersBundles = false;
   #hasAnswered = false;
   #flushScheduled = false;
-  /** The stream takes no further message: the client has finished, or sent a malformed one. */
+  /**
+   * Whether the stream accepts no more messages, because the client has finished or an error is
+   * about to end it.
+   */
   #inputEnded = false;
   #closed = false;
   #refusal: EvenkeelError | null = null;
-  /** No message begins from this number on. */
+  /**
+   * The sequence number from which no message may begin, after a refusal of the caller. Infinity if
+   * there was none.
+   */
   #refusedFrom = Number.POSITIVE_INFINITY;
-  /** While a message waits for the caller's allowance, this gives up its turn. */
+  /**
+   * Cancels the wait of a message that the caller's rate limit is delaying. Null if none is
+   * waiting.
+   */
   #leaveAllowance: (() => void) | null = null;
 
   constructor(call: Call, deps: SubmitDeps) {
@@ -145,7 +165,10 @@ export class SubmitStream {
     this.#regulate();
   }
 
-  /** The next message can't be read. It ends the stream after the answers of all before it. */
+  /**
+   * Handles a message that can't be read. Its error ends the stream after the responses to all
+   * earlier messages.
+   */
   #failInput(error: unknown): void {
     if (this.#inputEnded || this.#closed) return;
     const arrival = { ms: performance.now(), first: this.#received, traceparents: [] };
@@ -166,9 +189,9 @@ export class SubmitStream {
     const arrival = { ms: performance.now(), first: number, traceparents };
     const shared = { arrival, balances, anyOrder: anyOrder || isBundle };
     this.#received += isBundle ? count : 1;
-    // A limited rate is met more evenly one by one.
+    // A rate limit is met more evenly if the client doesn't coalesce its transfers.
     this.#offersBundles = allowance === null;
-    // Balances may have to be read in the credit unit afterwards.
+    // Balances may have to be read from the credit account's unit afterwards.
     const byPairs = balances || this.#caller.gateway().bundlesByDebitUnit !== true;
     const route =
       count === 1 && allowance === null ? routeOf(records, 0, slotOwners, byPairs) : null;
@@ -180,7 +203,7 @@ export class SubmitStream {
     const parts = isBundle
       ? splitBundle(records, count, number, slotOwners, slab, byPairs)
       : [{ records, count, numbers: [number] }];
-    // This message overtakes none that was read before it, and none overtakes it.
+    // Keep the order: this message must not overtake earlier ones, nor be overtaken.
     this.#enterBundled();
     const added = parts.map((part) => {
       const cost = Math.ceil((bytes.length * part.records.length) / records.length);
@@ -219,7 +242,7 @@ export class SubmitStream {
     if (this.#bundledBytes + message.records.byteLength > NOTED_REQUEST_BYTES_MAX)
       this.#enterBundled();
     this.#bundledBytes += message.records.byteLength;
-    // Most clients send a frame for each message, and Node runs `nextTick` after each frame.
+    // Not `nextTick`: most clients send one frame per message, and Node runs that after each frame.
     if (this.#bundledMessages === 0) setImmediate(this.#enterBundled);
     const members = this.#byRoute.get(route);
     if (members?.[0]?.balances === message.balances) members.push(message);
@@ -322,7 +345,8 @@ export class SubmitStream {
     const { members, place, open } = request;
     const first = members[0]!;
     if (isShared(request) && (isAboutOne(error) || isRefusal(error))) {
-      // Nothing was begun, for the sake of one transfer that must fail alone.
+      // One transfer made the whole request fail before it began. Resend them singly, so that it
+      // fails alone.
       const singles = this.#takeOut(request, open, NO_WORDS);
       place!.leave(false);
       this.#enterEach(singles);
@@ -336,7 +360,10 @@ export class SubmitStream {
     } else this.#endSome(request, gateway, open, words);
   }
 
-  /** These transfers of a shared request have ended in it. Those without a result go on alone. */
+  /**
+   * Handles transfers that have ended in a coalesced request. Those without a result are resent on
+   * their own.
+   */
   #endSome(
     request: Request,
     gateway: LedgerGateway,
@@ -390,8 +417,8 @@ export class SubmitStream {
   }
 
   /**
-   * Takes these transfers, which ascend, out of a shared request. Answers those that have a result in
-   * `words`, and returns each of the others as a message of its own.
+   * Removes the transfers at the ascending indexes `events` from a coalesced request. Answers those
+   * with a result in `words`, and returns the others as separate messages.
    */
   #takeOut(request: Request, events: readonly number[], words: Uint32Array): Pending[] {
     const { members, numbers } = request;
@@ -403,7 +430,10 @@ export class SubmitStream {
     return unfinished.map((i) => Object.assign(members[i]!, { request: null }));
   }
 
-  /** Does that for a part of a client's bundle, whose finished transfers are answered together. */
+  /**
+   * Splits ended transfers off a part of a client's coalesced message. The finished ones get one
+   * joint response, and each unfinished one is returned as a separate message.
+   */
   #split(
     request: Request,
     finished: readonly number[],
@@ -435,7 +465,10 @@ export class SubmitStream {
     return unfinished.map((i) => pieceOf([i], notes));
   }
 
-  /** Nothing more is read meanwhile, so no message overtakes this one. */
+  /**
+   * Calls `enter` once the caller's rate limit allows the transfers. Reading pauses meanwhile, so
+   * no message overtakes this one.
+   */
   #whenAllowed(allowance: Allowance, transfers: number, enter: () => void): void {
     const go = () => {
       this.#leaveAllowance = null;
@@ -446,7 +479,10 @@ export class SubmitStream {
     allowance.takeInTurn(this, transfers, go);
   }
 
-  /** A refusal of the caller stops all messages, and that of one message only the later ones. */
+  /**
+   * Stops all messages from sequence number `from` on that have not begun, and ends the input. The
+   * stream fails with `error` once the begun ones are answered.
+   */
   #refuse(error: EvenkeelError, from = 0): void {
     this.#refusal ??= error;
     this.#refusedFrom = Math.min(this.#refusedFrom, from);
@@ -464,7 +500,7 @@ export class SubmitStream {
     this.#scheduleFlush();
   }
 
-  /** Flushes after the current turn, in which the gateway may answer many messages. */
+  /** Flushes after the current callback, in which the gateway may answer many messages. */
   #scheduleFlush(): void {
     if (this.#flushScheduled || this.#sending.length > 0 || this.#closed) return;
     this.#flushScheduled = true;
@@ -499,7 +535,7 @@ export class SubmitStream {
     const [head] = this.#waiting;
     if (this.#refusal !== null) this.#endRefused(this.#refusal);
     else if (refused !== undefined) {
-      // Otherwise a steady stream of messages would put the end off for ever.
+      // Otherwise a steady flow of messages would postpone the end for ever.
       this.#inputEnded = true;
       const drains = this.#call.metadata.get(DRAIN_HEADER).length > 0;
       if (!drains || !this.#waiting.values().some(isOpen)) this.#end(refused);
@@ -526,7 +562,8 @@ export class SubmitStream {
     if (unanswered.some(willEnd)) return;
     const refused = unanswered.find(({ error }) => isRefusal(error));
     const { code, message } = isRefusal(refused?.error) ? refused.error : first;
-    // Answers that must keep their order can't pass a refused message, though they are ready.
+    // Ordered responses behind a refused message are never sent, so their transfers may have been
+    // booked.
     const error = new EvenkeelError(code, message, { nothingDone: unanswered.every(isUnbooked) });
     if (refused !== undefined) this.#end({ ...refused, error });
     else {
@@ -535,7 +572,7 @@ export class SubmitStream {
     }
   }
 
-  /** `failed` is the message that ends the stream, or null if all are answered. */
+  /** Ends the stream with the error of the message `failed`, or normally if that is null. */
   #end(failed: Pending | null): void {
     this.#abandon();
     if (failed === null) {
@@ -544,12 +581,12 @@ export class SubmitStream {
     }
     const [number] = failed.numbers;
     const callStatus = toReportedStatus(failed.error, this.#deps.report);
-    // Clients of 0.1.0 find the message's number in the text alone.
+    // Clients of release 0.1.0 find the message's number only in the text.
     const named = { ...callStatus, details: `message ${number}: ${callStatus.details}` };
     this.#call.emit('error', withTrailer(named, Trailer.message, `${number}`));
   }
 
-  /** Cancels all that is under way, for nobody will hear of its outcome. */
+  /** Cancels everything in progress, because nobody will receive its outcome. */
   #abandon(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -566,7 +603,10 @@ export class SubmitStream {
     this.#waiting.clear();
   }
 
-  /** Reads on only while the stream is within its limits and the gateway has room. */
+  /**
+   * Applies backpressure: reads on only while the stream is within its limits and the admission
+   * queue has capacity.
+   */
   readonly #regulate = (): void => {
     if (this.#closed) return;
     const unanswered = this.#waiting.size + this.#sending.length;

@@ -3,28 +3,34 @@ import { invalid } from '../../core/codec/reader.ts';
 import { CHECK_BYTES, isChecksumRight, putChecksum } from '../../core/reads/checksum.ts';
 
 /**
- * A pair has some 100 bytes, and a code with its settled sums twice as many: a full page stays far
- * below what clients take.
+ * Maximum rows in a page of a trial balance. A row takes 100 to 200 bytes, so a full page stays far
+ * below clients' message limit.
  */
 export const TRIAL_BALANCE_ROWS_MAX = 8_190;
-/** The first page has at most so many lines of what is wrong. */
+/** Maximum number of imbalances that a trial balance lists. They are all on its first page. */
 const WRONG_LINES_MAX = 1_000;
-/** A token holds the epoch, how many rows came before, the ledger unless that is 0, and a check. */
+/**
+ * Size of a page token: the epoch, the number of earlier rows and a checksum. A token for a single
+ * ledger has 4 more bytes.
+ */
 const TOKEN_BYTES = 8 + CHECK_BYTES;
 const LEDGER_TOKEN_BYTES = TOKEN_BYTES + 4;
 
 export interface TrialBalanceQuery {
-  /** 0 asks for a new epoch. */
+  /** The epoch (numbered snapshot of all units) to report on. 0 takes a new one. */
   readonly epoch: number;
-  /** 0 asks for all ledgers. */
+  /** The ledger to report on, or 0 for all. */
   readonly ledger: number;
-  /** 0 asks for all rows at once. */
+  /** Maximum rows in the page, or 0 for all at once. */
   readonly limit: number;
-  /** This many rows came before this page. */
+  /** Number of rows on earlier pages. */
   readonly from: number;
 }
 
-/** Reads the page token, which is bound to its epoch and ledger. Throws `invalid_request`. */
+/**
+ * Validates a trial balance request and decodes its page token, which is bound to one epoch and
+ * ledger. Throws `invalid_request`.
+ */
 export function trialBalanceQuery(
   epoch: number,
   limit: number,
@@ -47,7 +53,10 @@ export function trialBalanceQuery(
   return { epoch: of, ledger, limit, from: bytes.readUInt32BE(4) };
 }
 
-/** Gives the rows from `from` on. A ledger may go on with the next page, under its number again. */
+/**
+ * Returns one page of a trial balance, and the token for the next. A ledger that spans pages
+ * appears on each of them.
+ */
 export function trialBalancePage(
   whole: TrialBalance,
   { ledger: only, limit, from }: TrialBalanceQuery,
@@ -62,7 +71,8 @@ export function trialBalancePage(
     const part = {
       ledger,
       codes: cut(codes, before, from, to),
-      // Settled sums go with their codes, of which they lack only the first: that of clearing accounts.
+      // Settled sums are paged with their codes. They lack only the first code, that of the
+      // clearing accounts.
       settled: cut(settled, pairsFrom - settled.length, from, to),
       pairs: cut(pairs, pairsFrom, from, to),
     };
@@ -84,8 +94,7 @@ export function trialBalancePage(
 }
 
 /**
- * Gives those of the rows that have numbers from `from` to before `to`. The first row has number
- * `at`.
+ * Returns the rows whose overall index is in [`from`, `to`), given that `rows[0]` has index `at`.
  */
 function cut<T>(rows: readonly T[], at: number, from: number, to: number): readonly T[] {
   return rows.slice(Math.max(0, from - at), Math.max(0, to - at));

@@ -16,17 +16,23 @@ import type { ServiceDeps } from './register.ts';
 import { trialBalancePage, trialBalanceQuery } from './trial-balance-page.ts';
 
 /**
- * Each new trial balance seals all units and drops their oldest epoch, which others may be reading.
- * So a caller that is neither operator nor auditor gets one at most this often from a server.
+ * Minimum interval between new trial balances for a caller that is neither operator nor auditor.
+ * Each one snapshots all units and drops their oldest epoch, which others may be reading.
  */
 const NEW_EPOCH_MS = 1_000;
 
-/** Operators and auditors see all ledgers. Others see those that they may read and write whole. */
+/**
+ * Serves Cluster/GetTrialBalance. Operators and auditors see all ledgers; other callers see those
+ * in which they may read and write all account codes.
+ */
 export function trialBalanceHandler({
   gateway,
   onDefect,
 }: ServiceDeps): handleUnaryCall<Buffer, Buffer> {
-  /** Only names with a grant come in here. */
+  /**
+   * When each caller last took a new trial balance. Bounded, because only names with a grant are
+   * added.
+   */
   const sealedMs = new Map<string, number>();
   const takeTurn = (name: string) => {
     const nowMs = performance.now();
@@ -56,7 +62,7 @@ export function trialBalanceHandler({
   });
 }
 
-/** True for a reader and writer of all codes of the ledger. */
+/** Whether the caller may read and write all account codes of the ledger. */
 function keeps(rights: Rights, ledger: number): boolean {
   return holdsWhole(rights, 'reader', ledger) && holdsWhole(rights, 'writer', ledger);
 }
@@ -65,7 +71,7 @@ function keptBy(rights: Rights, balance: TrialBalance): TrialBalance {
   return {
     ...balance,
     ledgers: balance.ledgers.filter(({ ledger }) => keeps(rights, ledger)),
-    // These lines have amounts of any ledger.
+    // The real lines may contain amounts of any ledger.
     wrong:
       balance.wrong.length === 0 ? [] : ["an operator's trial balance shows what does not add up"],
   };

@@ -48,13 +48,15 @@ import { ANSWER_BYTES_MAX } from './limits.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
 /**
- * `encode` makes the response of a call that went well. If it fails, only this caller is harmed.
+ * Completes a call with an error, or with the response that `encode` builds. If `encode` throws,
+ * only this call fails.
  */
 type Reply = (error: EvenkeelError | null, encode?: () => Buffer) => void;
 /** Decodes a request and starts it. Throws EvenkeelError if it is malformed or refused. */
 type Start = (request: Buffer, reply: Reply, caller: Caller) => RequestHandle;
 type NoteReader = Pick<Gateway, 'readNotes'>;
 
+/** Returns the unary handlers of the service Ledger, except EraseNotes. */
 export function unaryHandlers(
   queues: AdmissionQueues,
   gateway: NoteReader & Lookups,
@@ -157,7 +159,10 @@ export function unaryHandlers(
   };
 }
 
-/** Answers a read of transfers. If it wants notes, those of the rows that the caller may see are read first. */
+/**
+ * Answers a read of transfers. If their notes were requested, it first fetches those for the
+ * returned rows, which the caller is already allowed to see.
+ */
 class RowsRead implements RequestHandle {
   readonly #gateway: NoteReader;
   readonly #reply: Reply;
@@ -196,7 +201,10 @@ function then(timestamp: bigint): string {
   return timestamp === 0n ? '' : ' at that time';
 }
 
-/** Takes errors that become INTERNAL, whose text must stay on the server. */
+/**
+ * Receives unexpected errors. Clients see them only as INTERNAL, because their text must stay on
+ * the server.
+ */
 export type Report = (error: unknown) => void;
 
 export function toReportedStatus(error: unknown, report: Report): CallStatus {
@@ -212,6 +220,10 @@ function answerWith(reply: Reply, encode: (words: Uint32Array) => Buffer): Gatew
   };
 }
 
+/**
+ * Builds a unary gRPC handler that waits in the admission queue, unless that is null, and then runs
+ * `start`. It cancels the work if the client goes away.
+ */
 export function handler(
   queue: AdmissionQueue | null,
   report: Report,
@@ -235,8 +247,8 @@ export function handler(
       }
       callback(null, response);
     };
-    // grpc-js emits this when the client hangs up, when its deadline passes, and also after the
-    // answer.
+    // grpc-js emits this when the client hangs up, when its deadline passes, and after the
+    // response.
     call.on('cancelled', () => {
       if (finished) return;
       finished = true;
@@ -246,7 +258,7 @@ export function handler(
     const finish = (error: unknown, encode?: () => Buffer) => {
       if (finished) return;
       finished = true;
-      // A call lives until V8's next full collection, and would keep all of its request alive.
+      // The call object lives until V8's next major GC, and would keep the whole request alive.
       handle = null;
       if (encode === undefined) refuse(error);
       else answer(encode);
@@ -271,7 +283,8 @@ export function handler(
 }
 
 /**
- * Evenkeel's own client takes up to 16 MiB. That of 0.1.0 asks for no pages where others need them.
+ * Whether the caller is Evenkeel's own client, which accepts responses of up to 16 MiB. Its release
+ * 0.1.0 doesn't page where other clients must.
  */
 function takesLong(metadata: Metadata): boolean {
   return String(metadata.get('user-agent')[0] ?? '').startsWith('evenkeel-client');

@@ -2,7 +2,8 @@ import { HEADER_BYTES } from './frames.ts';
 import { PIECE_BYTES } from './limits.ts';
 
 /**
- * This much of the limit is made free at once, for it costs much to weigh thousands of requests.
+ * Fraction of the memory limit that one eviction pass frees, because ranking thousands of requests
+ * is expensive.
  */
 const ROOM_SHARE = 1 / 16;
 
@@ -12,27 +13,29 @@ export interface UnfinishedLimits {
   readonly trickleLooks: number;
 }
 
-/** A request that has not come whole may be ended for these reasons. */
+/**
+ * Why a partly received request is ended: such requests take too much memory, or it has stalled.
+ */
 export type Excess = 'too_much' | 'standstill';
 
 export interface Sender {
-  /** Calls of one connection are weighed together. */
+  /** Identifies the connection. Its requests are ranked together for eviction. */
   readonly connection: object;
-  /** The client sends any number of messages, each of which is handed on by itself. */
+  /** Whether the client sends a stream of messages, each of which is delivered separately. */
   readonly isStreaming: boolean;
   readonly stream: {
-    /** The server has answered, and waits only for the client to end its side. */
+    /** Whether the server has responded, and only waits for the client to close its side. */
     readonly writableEnded: boolean;
-    /** The server itself reads no further for now. */
+    /** Whether the server itself has paused reading. */
     isPaused(): boolean;
   };
   end(excess: Excess): void;
 }
 
 /**
- * Counts what grpc-js keeps of requests that have not come whole, and ends those that are too much
- * or stand still. Time is counted in looks, so that a server that stood still itself blames nobody
- * for it.
+ * Tracks the memory that grpc-js holds for partly received requests, and ends those that stall or
+ * exceed the limit. Time is counted in sweeps, so that a pause of the server itself is not blamed
+ * on clients.
  */
 export class Unfinished {
   readonly #limits: UnfinishedLimits;
@@ -48,7 +51,9 @@ export class Unfinished {
     return this.#bytes;
   }
 
-  /** Callers must call `done` once the request has come whole, or its call has ended. */
+  /**
+   * Starts tracking a request. Call `done` once it has arrived completely, or its call has ended.
+   */
   begin(sender: Sender): PartialRequest {
     const request = new PartialRequest(sender, this.#looks);
     this.#requests.add(request);
@@ -84,8 +89,8 @@ export class Unfinished {
   }
 
   /**
-   * Ends the largest and oldest requests, first those of the connection that has held most for
-   * longest.
+   * Frees memory by ending requests, ranked by bytes times age: first by their connection's total,
+   * then individually.
    */
   #makeRoom(): void {
     const weights = new Map<object, number>();
@@ -108,7 +113,7 @@ export class Unfinished {
   }
 }
 
-/** The request that has not come whole; for a stream its next message. */
+/** A request that has not arrived completely or, for a stream, its next message. */
 export class PartialRequest {
   readonly sender: Sender;
   bytes = 0;
@@ -123,7 +128,10 @@ export class PartialRequest {
     this.#movedLook = look;
   }
 
-  /** Counts the looks since the first byte of the unfinished message. */
+  /**
+   * Returns the number of sweeps since the incomplete message's first byte, or 0 if nothing is
+   * buffered.
+   */
   age(look: number): number {
     return this.bytes === 0 ? 0 : look - this.#sinceLook;
   }
@@ -132,10 +140,13 @@ export class PartialRequest {
     return this.bytes * (look - this.#sinceLook + 1);
   }
 
-  /** Returns by how much `bytes` has grown. That is below 0 if a message was finished. */
+  /**
+   * Accounts for a received chunk. Returns the change in `bytes`, which may be negative if it
+   * completed a message.
+   */
   receive(chunk: Uint8Array, look: number): number {
     this.#movedLook = look;
-    // grpc-js throws away what comes after the answer.
+    // grpc-js discards whatever arrives after the response.
     if (this.sender.stream.writableEnded) return 0;
     const before = this.bytes;
     const rest = this.sender.isStreaming ? this.#unfinishedOf(chunk) : chunk.length;
@@ -147,7 +158,10 @@ export class PartialRequest {
     return this.bytes - before;
   }
 
-  /** Counts the looks since when the client has owed something and sent nothing. */
+  /**
+   * Returns the number of sweeps for which the client has owed data and sent none. Time in which
+   * the server paused reading doesn't count.
+   */
   quietLooks(look: number): number {
     const { isStreaming, stream } = this.sender;
     const [isAnswered, isPaused] = [stream.writableEnded, stream.isPaused()];
@@ -157,13 +171,13 @@ export class PartialRequest {
     return look - this.#movedLook;
   }
 
-  /** Counts the bytes at the end of `chunk` that belong to a message which goes on after it. */
+  /** Returns how many bytes at the end of `chunk` belong to a message that is still incomplete. */
   #unfinishedOf(chunk: Uint8Array): number {
     let start = 0;
     let at = 0;
     while (at < chunk.length) {
       if (this.#headerBytes < HEADER_BYTES) {
-        // The first byte is the flag, which falls out of 32 bits.
+        // The first byte is the compression flag, which is shifted out of the 32 bits.
         this.#bodyBytes = ((this.#bodyBytes << 8) | chunk[at]!) >>> 0;
         this.#headerBytes += 1;
         at += 1;

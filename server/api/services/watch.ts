@@ -15,13 +15,14 @@ import { type Report, toReportedStatus } from './unary.ts';
 type Call = ServerWritableStream<Buffer, Buffer>;
 type NoteReader = Pick<Gateway, 'readNotes'>;
 
+/** A reader of one unit's change events, in order. */
 export interface EventFeed {
   readonly hasNews: boolean;
   readonly cursor: Uint8Array;
   next(): readonly FeedEvent[];
   /**
-   * Asks the unit's leader how far the unit has come. `found` gets a test of whether the feed has
-   * passed that place, or null if no leader has answered.
+   * Asks the unit's leader for its current position. `found` gets a predicate for whether the feed
+   * has passed that position, or null if no leader answered.
    */
   findEnd(found: (isPassed: (() => boolean) | null) => void): void;
 }
@@ -29,15 +30,21 @@ export interface EventFeed {
 export interface Feeds {
   /** The number of units, which are numbered from 1. */
   readonly units: number;
-  /** This server hears of nothing new, and another one may. */
+  /**
+   * Whether this server reaches no other zone, so that it gets no new events although another
+   * server may.
+   */
   readonly isCutOff: boolean;
-  /** `cursor` is where `after` comes from, or else empty. */
+  /**
+   * Opens a unit's change feed after a position. `cursor` is the encoded form of `after`, or empty
+   * if the client gave a timestamp.
+   */
   open(unit: number, after: FeedPosition, cursor: Uint8Array, tellsErasures?: boolean): EventFeed;
 }
 
 /**
- * Runs one thing in each round of the event loop, so that many streams take no longer at a time
- * than one.
+ * Runs one task per event-loop iteration, so that many streams block the thread no longer at a time
+ * than one does.
  */
 class OneATurn {
   readonly #waiting: (() => void)[] = [];
@@ -56,7 +63,7 @@ class OneATurn {
 }
 
 /**
- * Serves all WatchEvents streams of this server. One timer looks for news for those that have
+ * Serves all WatchEvents streams of this server. One timer polls for new events for those that are
  * caught up.
  */
 export class WatchStreams {
@@ -111,7 +118,10 @@ export class WatchStreams {
     return this.#feeds.open(unit, after, cursor, notes);
   }
 
-  /** Streams never end by themselves, so one that took all while it was alone must give some up. */
+  /**
+   * Ends a stream of the caller with the most, to free a slot for `name`, or throws `overloaded`.
+   * Streams never end by themselves, so a caller that took all slots while alone must give some up.
+   */
   #makeRoomFor(name: string): void {
     const yielding = this.#places.yieldingTo(name);
     if (yielding !== undefined) {
@@ -144,7 +154,7 @@ export class WatchStreams {
 
 interface StreamDeps {
   readonly tellsCaughtUp: boolean;
-  /** This is null unless the stream has asked for notes. */
+  /** Reads the transfers' notes. Null unless the client asked for them. */
   readonly notes: NoteReader | null;
   onEnd(): void;
   readonly turns: OneATurn;
@@ -152,23 +162,26 @@ interface StreamDeps {
 }
 
 /**
- * Sends a message of events only once the one before has left. A reader that lags slows down its
- * own stream alone, and costs the server one message.
+ * One WatchEvents stream. It sends a message only after the previous one is written (backpressure),
+ * so a slow reader delays only its own stream, and costs the server one message.
  */
 class WatchStream {
   readonly #call: Call;
   readonly #feed: EventFeed;
   readonly #deps: StreamDeps;
   /**
-   * An idle stream waits for news, a scheduled one for its turn, and a sending one for its notes, and
-   * for its last message to leave.
+   * An `idle` stream waits for new events, a `scheduled` one for its event-loop iteration, and a
+   * `sending` one for transfer notes or for its write to complete.
    */
   #state: 'idle' | 'scheduled' | 'sending' | 'ended' = 'idle';
-  /** The unit's leader is asked for the end at this time, which is never while an answer is open. */
+  /**
+   * When to next ask the unit's leader for its position. Infinity while a query or its result is
+   * pending, or if the client doesn't want to know when it is caught up.
+   */
   #askDueMs: number;
   #isEndPassed: (() => boolean) | null = null;
   #reads: (RequestHandle | null)[] = [];
-  /** The reader would resume with this. */
+  /** The last cursor that the client has, from which it would resume. */
   #cursor: Uint8Array;
   #cursorDueMs = 0;
 
@@ -184,7 +197,7 @@ class WatchStream {
     call.on('close', () => this.#end());
   }
 
-  /** Goes on if the stream is idle and there is news. */
+  /** Schedules a send if the stream is idle and has new events, or a leader's position to check. */
   look(): void {
     if (this.#state !== 'idle') return;
     if (performance.now() >= this.#askDueMs) this.#askForEnd();
@@ -193,7 +206,7 @@ class WatchStream {
     this.#deps.turns.add(() => this.#send());
   }
 
-  /** The next look finds the answer. */
+  /** Asks the unit's leader for its position. A later `poll` acts on the result. */
   #askForEnd(): void {
     this.#askDueMs = Infinity;
     this.#feed.findEnd((isPassed) => {
@@ -248,7 +261,11 @@ class WatchStream {
     else this.#call.write(encodeEvents(events, isCaughtUp, passed), () => this.#sent());
   }
 
-  /** Without these, a reader that gets no events for long would fall behind the horizon. */
+  /**
+   * Returns the feed's cursor if it has advanced without an event, at most once per
+   * WATCH_CURSOR_MS, or else null. Without it, a reader that gets no events for long would fall
+   * behind the archive horizon.
+   */
   #newCursor(): Uint8Array | null {
     const { cursor } = this.#feed;
     const isNew = cursor.some((byte, i) => byte !== this.#cursor[i]);
@@ -258,7 +275,10 @@ class WatchStream {
     return cursor;
   }
 
-  /** Ends the stream if it has sent all that this server knows. */
+  /**
+   * Ends the stream with `unavailable` if it is idle, so that the client resumes on a better
+   * connected server.
+   */
   sendAway(): void {
     if (this.#state !== 'idle') return;
     const text = 'this server reaches no other zone; resume on another server after the last event';

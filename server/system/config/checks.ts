@@ -8,8 +8,8 @@ import type { ConfigFields } from './schema.ts';
 import { certNameOf } from './servers.ts';
 
 /**
- * Lists contradictions between fields that are valid by themselves. Each line begins with the
- * field.
+ * Returns the contradictions between configuration fields that are each valid alone. Each message
+ * begins with the field's path.
  */
 export function problemsOf(config: ConfigFields): string[] {
   return [
@@ -31,7 +31,7 @@ export function isLoopback(address: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/.test(host);
 }
 
-/** Gives every address in the configuration with its field. */
+/** Returns every address in the configuration, with the path of its field. */
 export function addressesOf(config: ConfigFields): { field: string; address: string }[] {
   const own = (
     ['listen', 'peerListen', 'metricsListen', 'consoleListen', 'httpListen'] as const
@@ -53,7 +53,7 @@ function placeProblems({ server, zone, zones, servers, join }: ConfigFields): st
     if (!names.has(row.zone)) problems.push(`servers.${i}.zone: ${row.zone} is not in zones`);
   });
   zones.forEach(({ name }, i) => {
-    // A server that joins may name zones whose servers only the registry knows.
+    // A joining server may name zones whose servers only the registry knows.
     if (join || servers.some((row) => row.zone === name)) return;
     problems.push(`zones.${i}.name: ${name} has no server`);
   });
@@ -69,9 +69,8 @@ function placeProblems({ server, zone, zones, servers, join }: ConfigFields): st
 }
 
 /**
- * After the loss of any one zone a majority must be left. Then no zone has a majority by itself
- * either, so that every commit is in two zones. A single zone is allowed for trials, and promises
- * nothing.
+ * Checks that a majority of servers survives the loss of any one zone. No zone then has a majority
+ * alone, so every commit is in two zones. A single zone is allowed for trials, without guarantees.
  */
 function quorumProblems({ zones, servers, join }: ConfigFields): string[] {
   // A server may join while the cluster changes from one layout to another.
@@ -185,9 +184,12 @@ function drillProblems(config: ConfigFields): string[] {
   return [];
 }
 
-/** Servers of one name could speak for each other. */
+/**
+ * Checks that each server has its own certificate name. Servers that share one could impersonate
+ * each other.
+ */
 function certNameProblems({ tls, servers, join }: ConfigFields): string[] {
-  // A server that joins may stand on the machine of the one that it replaces.
+  // A joining server may run on the machine of the one that it replaces.
   if (tls === undefined || join) return [];
   const names = servers.map((row) => certNameOf(row).toLowerCase());
   return repeated('servers', 'certName', names).map(
@@ -253,9 +255,9 @@ function addressProblems(config: ConfigFields): string[] {
 }
 
 /**
- * Lists the rules that name a zone or server of which neither the configuration nor the registry
- * knows. The configured rules may name those that are added later. Each line begins with the
- * position of the rule.
+ * Checks that network emulation rules name only known zones and servers: those in the
+ * configuration, the cluster registry or the configured rules. Each message begins with the rule's
+ * index.
  */
 export function linkProblems(
   rules: readonly LinkRule[],

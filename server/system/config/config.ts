@@ -8,19 +8,19 @@ import { addressesOf, isLoopback, linkProblems, problemsOf } from './checks.ts';
 import { type ConfigFields, configSchema } from './schema.ts';
 import { type Environment, withoutServiceLinks } from './service-links.ts';
 
-/** The configuration of one server, checked and complete. */
+/** The configuration of one server, validated and with all defaults filled in. */
 export type ServerConfig = ConfigFields &
   Required<Pick<ConfigFields, 'zone' | 'listen' | 'peerListen'>>;
 
-/** A field that the environment and a flag can set. */
+/** A configuration field that an environment variable or a flag can override. */
 export interface ConfigField {
-  /** The name of the field in the file, with its groups before dots: consensus.heartbeatMs. */
+  /** The field's dotted path in the file, such as consensus.heartbeatMs. */
   readonly path: string;
-  /** The name in the environment: EVENKEEL_CONSENSUS_HEARTBEAT_MS. */
+  /** The environment variable, such as EVENKEEL_CONSENSUS_HEARTBEAT_MS. */
   readonly env: string;
-  /** The name as a flag: --consensus-heartbeat-ms. */
+  /** The flag, such as --consensus-heartbeat-ms. */
   readonly flag: string;
-  /** The name that a command-line parser gives the flag: consensusHeartbeatMs. */
+  /** The flag's key in the parsed command line, such as consensusHeartbeatMs. */
   readonly attribute: string;
   readonly schema: z.ZodType;
 }
@@ -28,8 +28,8 @@ export interface ConfigField {
 const ENV_PREFIX = 'EVENKEEL_';
 
 /**
- * Reads a server's configuration. Flags, by their attribute, go before the environment, then come
- * the file and the defaults. Throws `bad_config` with every problem, by field.
+ * Loads a server's configuration. The order of precedence is flags (keyed by `attribute`),
+ * environment, file, defaults. Throws `bad_config` with a list of problems by field.
  */
 export function loadConfig(
   file: string,
@@ -65,8 +65,8 @@ export function loadConfig(
 }
 
 /**
- * Leaves out what a shell has set for the commands that ask servers: the file EVENKEEL_CLIENT, and
- * EVENKEEL_SERVERS as a list of host:port. Written as JSON that is the server's own `servers`.
+ * Removes the variables meant for client commands: EVENKEEL_CLIENT, and EVENKEEL_SERVERS if it is a
+ * list of host:port. As JSON, the latter sets the server's own `servers`.
  */
 function withoutClientSettings(env: Environment): Environment {
   const { EVENKEEL_CLIENT: _, EVENKEEL_SERVERS: servers, ...others } = env;
@@ -74,7 +74,7 @@ function withoutClientSettings(env: Environment): Environment {
   return isForClients ? others : { ...others, EVENKEEL_SERVERS: servers };
 }
 
-/** Checks a configuration that was read already. `source` names it in errors. */
+/** Validates a parsed configuration, and fills in its defaults. `source` names it in errors. */
 export function checkConfig(input: unknown, source: string): ServerConfig {
   const parsed = configSchema.safeParse(input);
   if (!parsed.success) throw badConfig(source, parsed.error.issues.flatMap(issueTexts));
@@ -84,7 +84,7 @@ export function checkConfig(input: unknown, source: string): ServerConfig {
   const { zones, servers, ledgers } = parsed.data;
   return {
     ...parsed.data,
-    // Two files with the same rows in another order must make the same registry.
+    // Files that list the same rows in a different order must create the same registry.
     zones: zones.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     servers: servers.toSorted((a, b) => a.id - b.id),
     ledgers: ledgers.toSorted((a, b) => a.ledger - b.ledger),
@@ -94,7 +94,7 @@ export function checkConfig(input: unknown, source: string): ServerConfig {
   };
 }
 
-/** Gives the warnings that a server logs when it starts with this configuration. */
+/** Returns the warnings that a server logs when it starts with this configuration. */
 export function warningsOf(config: ServerConfig): string[] {
   const open = addressesOf(config).filter(({ address }) => !isLoopback(address));
   const warnings: string[] = [];
@@ -115,7 +115,10 @@ export function warningsOf(config: ServerConfig): string[] {
   return warnings;
 }
 
-/** Gives all fields that take one value, in the order of the schema. */
+/**
+ * Returns all leaf fields of the configuration, in the order of the schema. A list counts as one
+ * field.
+ */
 export function configFields(): ConfigField[] {
   return fieldsOf(configSchema, []);
 }
@@ -144,7 +147,7 @@ export function unwrapped(schema: z.ZodType): z.ZodType {
   return innerType === undefined ? schema : unwrapped(innerType);
 }
 
-/** Lists are written as JSON; numbers, true and false as they are. */
+/** Parses a flag or environment value as the schema's type. Lists are written as JSON. */
 function fromText(schema: z.ZodType, value: string | number | boolean): unknown {
   if (typeof value !== 'string') return value;
   const { type } = unwrapped(schema);
@@ -156,7 +159,7 @@ function fromText(schema: z.ZodType, value: string | number | boolean): unknown 
   throw new Error(`'${value}' is no ${type}`);
 }
 
-/** Sets a field within its groups, and makes those that are missing. */
+/** Sets the value at a path of nested objects, and creates the missing objects. */
 export function put(into: Record<string, unknown>, path: readonly string[], value: unknown): void {
   const [name, ...rest] = path as [string, ...string[]];
   if (rest.length === 0) {

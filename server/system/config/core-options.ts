@@ -4,7 +4,10 @@ import { accountsMaxOf } from '../../core/server/memory.ts';
 import type { ServerOptions } from '../../core/server/server.ts';
 import type { ServerConfig } from './config.ts';
 
-/** Gives the core its part of the configuration. */
+/**
+ * Maps the configuration to the options of the deterministic server core. `founders` are the
+ * cluster's initial voters.
+ */
 export function coreOptions(
   config: ServerConfig,
   founders: readonly number[],
@@ -43,7 +46,10 @@ export function coreOptions(
   };
 }
 
-/** Without a limit a cgroup reports 0, or more than the machine has. */
+/**
+ * Returns the server's memory budget in bytes: the configured one, or else the cgroup's limit or
+ * the machine's memory. An unlimited cgroup reports 0, or more than the machine has.
+ */
 export function memoryOf({ limits }: ServerConfig): number {
   return limits.memoryBytes || Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }

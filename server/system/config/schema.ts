@@ -28,7 +28,10 @@ const zoneName = z.string().regex(ZONE_NAME, 'must be a-z, 0-9 and -, and begin 
 const serverId = z.int().min(1).max(SERVER_ID_MAX);
 const linkEnd = z.union([zoneName, serverId, z.literal('*')], 'must be a zone, a server id or "*"');
 
-/** The fields are those of `LinkRule`. The control socket takes such rules as well. */
+/**
+ * The schema of a network emulation rule (`LinkRule`), in the configuration and on the control
+ * socket for drills.
+ */
 export const linkRuleSchema = z.strictObject({
   from: linkEnd.meta({
     description: 'The sender: a zone, a server id, or `*` for every server of another zone.',
@@ -247,7 +250,10 @@ const tlsSchema = z.strictObject({
   }),
 });
 
-/** The settings of one identity provider. `problemsOf` checks which of them must be there. */
+/**
+ * The fields of one identity provider. All are optional here; `configProblems` checks which are
+ * required.
+ */
 const issuerFields = {
   tokenIssuer: z.string().min(1).exactOptional().meta({
     description: 'The `iss` claim that [tokens](../operate/security.md#tokens) must have.',
@@ -335,7 +341,7 @@ const archiveSchema = z.strictObject({
 });
 
 /**
- * The configuration of one server. docs/reference/configuration.md is generated from the
+ * The schema of one server's configuration. docs/reference/configuration.md is generated from its
  * descriptions, units and defaults.
  */
 export const configSchema = z.strictObject({
@@ -454,5 +460,8 @@ export const configSchema = z.strictObject({
 
 /** The content of a configuration file. */
 export type ConfigInput = z.input<typeof configSchema>;
-/** Each field is valid by itself. `problemsOf` checks them against each other. */
+/**
+ * A parsed configuration whose fields are each valid alone. `configProblems` checks them against
+ * each other.
+ */
 export type ConfigFields = z.output<typeof configSchema>;

@@ -4,15 +4,18 @@ import type { ConfigFields } from './schema.ts';
 
 export type ServerRow = ConfigFields['servers'][number];
 
-/** Gives the name that a server's certificate must bear. */
+/**
+ * Returns the subject alternative name that a server's certificate must have. It defaults to the
+ * host of its peer address.
+ */
 export function certNameOf({ certName, peerAddress }: ServerRow): string {
   return certName ?? hostAndPort(peerAddress).host;
 }
 
 /**
- * Gives the servers that the registry names. Their addresses come from the configuration or, for
- * servers that were added later, from the registry. Without a known registry these are the
- * configured servers.
+ * Returns the cluster's current servers with their addresses, which come from the configuration or,
+ * for servers added later, from the topology. If the topology is still unknown (null), it returns
+ * the configured servers.
  */
 export function serversOf(config: ConfigFields, topology: Topology | null): readonly ServerRow[] {
   if (topology === null) return config.servers;

@@ -1,13 +1,16 @@
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const HOST_SUFFIX = '_SERVICE_HOST';
-/** These follow the name of a Service in all of its variables but `NAME_PORT`. */
+/**
+ * The suffixes that Kubernetes appends to a Service's name in its environment variables, except
+ * `_PORT`.
+ */
 const SUFFIX = /^_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$/;
 const PORT_URL = /^(tcp|udp|sctp):\/\//;
 
 /**
- * Leaves out the variables that Kubernetes gives a container for each Service of its namespace.
- * Those of a Service named evenkeel, or evenkeel-something, look like settings.
+ * Removes the variables that Kubernetes sets for each Service in the namespace. Those of a Service
+ * named evenkeel or evenkeel-something would look like settings.
  */
 export function withoutServiceLinks(env: Environment): Environment {
   const services = Object.keys(env)
@@ -21,7 +24,8 @@ export function withoutServiceLinks(env: Environment): Environment {
 }
 
 function isLinkTo(service: string, name: string, value: string): boolean {
-  // Only its value tells the setting EVENKEEL_CONTROL_PORT from the Service evenkeel-control.
+  // Only the value distinguishes the setting EVENKEEL_CONTROL_PORT from the Service
+  // evenkeel-control.
   if (name === `${service}_PORT`) return PORT_URL.test(value);
   return name.startsWith(service) && SUFFIX.test(name.slice(service.length));
 }

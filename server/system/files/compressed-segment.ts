@@ -1,12 +1,13 @@
 /**
- * A compressed segment has the name of the plain one that it replaces, and these parts:
+ * Uncompressed size of one block of a compressed log segment. The file keeps the name of the
+ * segment that it replaces, and has this layout:
  *
- *     0    the segment's header, marked as compressed (server/core/log/header.ts)
+ *     0    the segment's header, flagged as compressed (server/core/log/header.ts)
  *     128  the index: offset, length and CRC-32 of each block, as little-endian u32
- *     ...  the blocks: lz4 of 64 KiB of the plain file each, from its very first byte
+ *     ...  the blocks: lz4 of 64 KiB of the original file each, from its first byte
  *
- * A block's CRC is seeded with its number. So damage to a block, or to its entry in the index, costs
- * that block alone. It reads as zeros, and the log finds the rot by its own checksums.
+ * A block's CRC is seeded with its number, so corruption of a block or of its index entry loses
+ * only that block. It reads as zeros, which the log detects by its own checksums.
  */
 import type { FileHandle } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
@@ -16,20 +17,32 @@ import { decompress } from './lz4.ts';
 import { readAt } from './read-at.ts';
 
 const PLAIN_BLOCK_BYTES = 64 << 10;
-/** Bytes that lz4 can't shorten grow by less than 1 %. */
+/** Maximum stored size of a block. Incompressible data grows by less than 1 % under lz4. */
 const STORED_BLOCK_BYTES_MAX = PLAIN_BLOCK_BYTES + (1 << 10);
 const INDEX_ENTRY_BYTES = 12;
-/** Large flushes share Node's pool of threads, and wait behind at most this much work. */
+/**
+ * Bytes compressed per step. Large flushes of the log share Node's thread pool, and wait behind at
+ * most one step.
+ */
 const STEP_BYTES = 1 << 20;
-/** A segment is compressed only if so many blocks, evenly spread, shrink to this share. */
+/**
+ * Number of evenly spread blocks that are sampled. A segment is compressed only if they shrink to
+ * SAMPLE_RATIO_MAX of their size.
+ */
 const SAMPLE_BLOCKS = 16;
 const SAMPLE_SHARE_MAX = 0.5;
 
-/** Reads a compressed segment as if it were the plain one. */
+/**
+ * Reads an lz4-compressed segment of the write-ahead log as if it were uncompressed. Corrupt blocks
+ * read as zeros.
+ */
 export class CompressedSegment {
   readonly plainBytes: number;
   readonly #fd: number;
-  /** Entries are read one after the other, and hundreds of them may lie in one block. */
+  /**
+   * Cache of the last block read (`block` is null if it is corrupt). Log entries are read in order,
+   * and one block may contain hundreds.
+   */
   #last: { readonly number: number; readonly block: Buffer | null } | null = null;
 
   private constructor(fd: number, plainBytes: number) {
@@ -37,7 +50,10 @@ export class CompressedSegment {
     this.plainBytes = plainBytes;
   }
 
-  /** Gives null for any other file. If the header is damaged or unreadable, the log sees that too. */
+  /**
+   * Opens a compressed segment, or returns null if the file is not one. A corrupt or unreadable
+   * header also yields null, and the log then detects it.
+   */
   static of(fd: number): CompressedSegment | null {
     try {
       const plainBytes = plainBytesOf(readAt(fd, 0, HEADER_BYTES));
@@ -61,7 +77,7 @@ export class CompressedSegment {
     return bytes;
   }
 
-  /** Writes the plain file again. */
+  /** Writes the uncompressed contents to `target`. */
   async expand(target: FileHandle): Promise<void> {
     await target.truncate(this.plainBytes);
     for (let number = 0; number * PLAIN_BLOCK_BYTES < this.plainBytes; number++) {
@@ -69,7 +85,7 @@ export class CompressedSegment {
       try {
         block = this.#block(number);
       } catch {
-        // An unreadable block stays zero, which is how the log has read it at its start.
+        // An unreadable block stays zero, which is how the log read it at startup.
       }
       if (block !== null) await writeExactly(target, [block], number * PLAIN_BLOCK_BYTES);
     }
@@ -87,8 +103,8 @@ export class CompressedSegment {
 }
 
 /**
- * The segments of a busy server hold packed entries and little padding. lz4 saves a third of them,
- * for more CPU than writing them has taken, just when CPU is short. A sample tells them apart.
+ * Whether a sample of a log segment compresses well. A busy server's segments have little padding:
+ * lz4 would save only a third, for more CPU than writing them took, just when CPU is short.
  */
 export async function isWorthCompressing(source: FileHandle): Promise<boolean> {
   const blocks = Math.ceil((await source.stat()).size / PLAIN_BLOCK_BYTES);
@@ -104,8 +120,8 @@ export async function isWorthCompressing(source: FileHandle): Promise<boolean> {
 }
 
 /**
- * Compresses a segment in Node's pool of threads, and asks `mayGoOn` at each step. The result
- * says whether `target` is complete and smaller than `source`.
+ * Compresses a log segment in Node's thread pool, and stops if `mayGoOn` returns false at any step.
+ * Returns whether `target` is complete and smaller than `source`.
  */
 export async function compressSegment(
   source: FileHandle,
@@ -120,7 +136,7 @@ export async function compressSegment(
   for (let at = 0; at < size; at += STEP_BYTES) {
     const plain = buffer.subarray(0, size - at);
     const { bytesRead } = await source.read(plain, 0, plain.length, at);
-    // A segment that was removed meanwhile may be cut short already.
+    // A segment that was removed meanwhile may already be truncated.
     if (!mayGoOn()) return false;
     if (bytesRead < plain.length) throw new Error(`byte ${at + bytesRead} can't be read`);
     if (at === 0) front.set(compressedHeader(plain, size));
@@ -149,7 +165,10 @@ function blocksOf(plain: Buffer): Buffer[] {
   );
 }
 
-/** A disk that gets full may take only a part of a write, and tell so by nothing but the length. */
+/**
+ * Writes the chunks, and throws on a short write, which is the only sign that a disk has filled up
+ * part way.
+ */
 async function writeExactly(file: FileHandle, chunks: Buffer[], offset: number): Promise<void> {
   const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
   const { bytesWritten } = await file.writev(chunks, offset);

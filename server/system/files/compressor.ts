@@ -2,14 +2,15 @@ import type { LogLine } from '../../core/log-line.ts';
 import type { OpenFile } from './open-file.ts';
 
 export interface CompressorOptions {
-  /** No draft is written into this last part of the disk's free space. */
+  /** Free disk space that compression must leave untouched by its temporary file. */
   readonly reserveBytes: number;
   readonly log: LogLine;
 }
 
 /**
- * Compresses full segments one at a time. The newest is first, because it will be kept longest.
- * Nothing rests on this work: a segment that it fails on stays plain until the next start.
+ * Compresses full segments of the write-ahead log in the background, one at a time. The newest goes
+ * first, because it will be kept longest. It is best effort: a segment that fails stays
+ * uncompressed until the next start.
  */
 export class Compressor {
   readonly #options: CompressorOptions;
@@ -36,7 +37,7 @@ export class Compressor {
     this.#waiting.delete(name);
   }
 
-  /** The work ends after its current step. */
+  /** Stops compressing for good, after the current step. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -45,14 +46,17 @@ export class Compressor {
     this.#busy = true;
     while (this.#waiting.size > 0) {
       const [name, file] = [...this.#waiting].at(-1)!;
-      // Segments that find no room are tried again when the next one is full.
+      // Segments that lack free space are retried when the next segment is full.
       if (!(await this.#settle(name, file))) break;
       this.#waiting.delete(name);
     }
     this.#busy = false;
   }
 
-  /** Gives false if the segment has to wait. */
+  /**
+   * Tries to compress one segment. Returns false if it must stay queued, because space is short or
+   * the compressor is stopped.
+   */
   async #settle(name: string, file: OpenFile): Promise<boolean> {
     const { reserveBytes, log } = this.#options;
     try {

@@ -15,9 +15,9 @@ export const IDENTITY_FILE = 'identity.json';
 const IDENTITY_COPY = 'identity-copy.json';
 const IDENTITY_DRAFT = `${IDENTITY_FILE}.tmp`;
 export const LOCK_FILE = 'lock';
-/** These files may lie in a folder whose identity was never written completely. */
+/** The files that may exist in a data folder before its identity file has been written. */
 const BEFORE_IDENTITY = [IDENTITY_DRAFT, LOCK_FILE, `${LOCK_FILE}-journal`, 'lost+found'];
-/** `member replace` moves what a server has left into a folder whose name begins with this. */
+/** Name prefix of the folder into which `member replace` moves the replaced server's files. */
 export const FORMER_PREFIX = 'former-server-';
 
 const identitySchema = z.strictObject({
@@ -27,7 +27,10 @@ const identitySchema = z.strictObject({
   zone: z.string().min(1),
   formatVersion: z.int().min(1),
   disk: z.string().regex(/^[0-9a-f]{32}$/),
-  /** The notice of a promotion. Older releases refuse a folder with a field that they don't know. */
+  /**
+   * The notice that a disaster promotion has replaced this cluster. Older releases refuse a folder
+   * with this unknown field.
+   */
   superseded: z.string().optional(),
 });
 
@@ -35,17 +38,17 @@ const copySchema = z.object({ identity: identitySchema, crc: z.int() });
 
 type Identity = z.output<typeof identitySchema>;
 
-/** A server's folder. This process alone holds it, until `release` or its death. */
+/** A server's data folder, locked by this process until `release` or its exit. */
 export interface DataFolder {
   readonly wasIdentityCorrupt: boolean;
   readonly path: string;
   /**
-   * The voters that this server began with, as its first start was told. A server that was added
-   * later has none.
+   * The cluster's initial voters, as configured at this server's first start. Empty for a server
+   * that was added later.
    */
   readonly founders: readonly number[];
   /**
-   * The id is drawn when the folder is made. A folder that was wiped gets another one, so that
+   * A random id that is drawn when the folder is created. A wiped folder gets a new one, so that
    * peers refuse it.
    */
   readonly disk: string;
@@ -53,12 +56,11 @@ export interface DataFolder {
 }
 
 /**
- * Takes a data folder for this server, and makes it if it is new or empty.
- *
- * Errors leave the folder's content as it was:
- * - `data_folder_foreign`: it belongs to another cluster, server, zone or format, or to nobody
- *   known;
- * - `data_folder_locked`: a process holds it.
+ * Opens and locks a server's data folder, and initializes it if it is new or empty. These errors
+ * leave its contents unchanged:
+ * - `data_folder_foreign`: it belongs to another cluster, server, zone or format, or its owner is
+ *   unknown;
+ * - `data_folder_locked`: another process has locked it.
  */
 export function openDataFolder(
   folder: string,
@@ -67,16 +69,15 @@ export function openDataFolder(
 ): DataFolder {
   const path = resolve(folder);
   mkdirSync(path, { recursive: true });
-  // A foreign folder must not be touched, so its identity is checked before the lock. It is checked
-  // again under the lock, because another process may just have made it.
+  // Check the identity before locking, because a foreign folder must not be touched. Check it again
+  // under the lock, because another process may just have initialized it.
   checkIdentity(path, identity);
   const release = lock(path);
   try {
     let wasIdentityCorrupt = false;
     if (checkIdentity(path, identity)) wasIdentityCorrupt = repairIdentity(path);
     else writeIdentity(path, { ...identity, founders: [...founders], disk: randomId() });
-    // An earlier process may have ended before the names in the folder were durable. Their contents
-    // are.
+    // An earlier process may have died after syncing the files, but before syncing the folder.
     syncPath(path);
     const { founders: first, disk } = readIdentity(path);
     return { path, wasIdentityCorrupt, founders: first, disk, release };
@@ -86,21 +87,20 @@ export function openDataFolder(
   }
 }
 
-/**
- * Gives the cluster that a folder belongs to, or null if it is new. A server that is told no
- * cluster id takes this one.
- */
+/** Returns the id of the cluster that a data folder belongs to, or null if the folder is new. */
 export function clusterIdOf(folder: string): string | null {
   return identityOf(folder)?.clusterId ?? null;
 }
 
-/** Says whose a folder is, without taking it. A new folder is nobody's. */
+/** Reads a data folder's identity without locking it. Returns null if the folder is new. */
 export function identityOf(folder: string): LogIdentity | null {
   const path = resolve(folder);
   return existsSync(join(path, IDENTITY_FILE)) ? readIdentity(path) : null;
 }
 
-/** Gives the notice by which a folder's server has learnt that it is superseded, or null. */
+/**
+ * Returns the stored notice that a disaster promotion has replaced this folder's cluster, or null.
+ */
 export function noticeIn(folder: string): string | null {
   const path = resolve(folder);
   return existsSync(join(path, IDENTITY_FILE)) ? (readIdentity(path).superseded ?? null) : null;
@@ -110,7 +110,10 @@ export function markSuperseded({ path }: DataFolder, notice: string): void {
   writeIdentity(path, { ...readIdentity(path), superseded: notice });
 }
 
-/** Gives a folder to a new cluster, of which its server is the only founder. */
+/**
+ * Reassigns a data folder to a new cluster whose only initial voter is this server, as in a
+ * disaster promotion.
+ */
 export function changeCluster({ path }: DataFolder, clusterId: string): void {
   const { server, zone, formatVersion, disk } = readIdentity(path);
   writeIdentity(path, { clusterId, server, zone, formatVersion, founders: [server], disk });
@@ -125,8 +128,8 @@ function randomId(): string {
 }
 
 /**
- * Syncs have no effect on a memory file system, so nobody may publish figures that were measured on
- * one.
+ * Whether the path is on tmpfs or ramfs. Syncs do nothing there, so benchmarks on it must not be
+ * published.
  */
 export function isMemoryFileSystem(path: string): boolean {
   const tmpfs = 0x01021994;
@@ -136,8 +139,8 @@ export function isMemoryFileSystem(path: string): boolean {
 }
 
 /**
- * Gives true if the folder belongs to this server, and false if it belongs to nobody. Throws
- * `data_folder_foreign`.
+ * Returns true if the data folder belongs to this server, and false if it is new. Throws
+ * `data_folder_foreign` otherwise.
  */
 export function checkIdentity(path: string, own: LogIdentity): boolean {
   const names = readdirSync(path);
@@ -151,12 +154,18 @@ export function checkIdentity(path: string, own: LogIdentity): boolean {
   throw foreign(`${path} holds ${strange} but no ${IDENTITY_FILE}, so nobody knows whose it is`);
 }
 
-/** Tells whether a name in a data folder is part of one server's state. */
+/**
+ * Whether a file or folder with this name in a data folder is server state, and so must not exist
+ * without an identity file.
+ */
 export function needsIdentity(name: string): boolean {
   return !BEFORE_IDENTITY.includes(name) && !name.startsWith(FORMER_PREFIX);
 }
 
-/** The copy counts if its checksum holds, since nothing shows a flipped bit in the other file. */
+/**
+ * Reads the folder's identity. It prefers the checksummed copy, because a flipped bit in the main
+ * file is undetectable.
+ */
 function readIdentity(path: string): Identity {
   const plain = parseWhole(identitySchema, textOf(path, IDENTITY_FILE));
   const identity = readCopy(path) ?? plain;
@@ -166,7 +175,10 @@ function readIdentity(path: string): Identity {
   return superseded === undefined ? identity : { ...identity, superseded };
 }
 
-/** Gives null if the copy is missing, corrupt, or from before a promotion. */
+/**
+ * Reads the checksummed copy of the identity file. Returns null if it is missing, corrupt, or from
+ * before a disaster promotion.
+ */
 function readCopy(path: string): Identity | null {
   const copy = parseWhole(copySchema, textOf(path, IDENTITY_COPY));
   if (copy === null || copy.crc !== crc32(JSON.stringify(copy.identity))) return null;
@@ -190,7 +202,10 @@ function writeIdentity(path: string, given: Identity): void {
   syncPath(join(path, '..'));
 }
 
-/** Gives true if one of the two files was corrupt. Earlier releases made no copy. */
+/**
+ * Rewrites the identity file and its copy if they differ. Returns whether one was corrupt. A
+ * missing copy doesn't count, because earlier releases wrote none.
+ */
 function repairIdentity(path: string): boolean {
   const plain = parseWhole(identitySchema, textOf(path, IDENTITY_FILE));
   if (isDeepStrictEqual(plain, readCopy(path))) return false;
@@ -203,7 +218,10 @@ function repairIdentity(path: string): boolean {
   return hasCopy;
 }
 
-/** Locks a file in the folder, until the result is called or the process ends. */
+/**
+ * Locks a file in the folder until the returned function is called or the process exits. Throws
+ * `data_folder_locked` or `disk_failed`.
+ */
 export function lock(path: string, file = LOCK_FILE, waitMs = 0): () => void {
   try {
     const held = lockFile(join(path, file), waitMs);

@@ -19,15 +19,15 @@ import type { FlushThread } from './flush-thread.ts';
 import { freeFile } from './free-file.ts';
 import { isDraft, OpenFile } from './open-file.ts';
 
-/** Linux takes at most this many chunks in a call (IOV_MAX). */
+/** Maximum buffers in one `writev` on Linux (IOV_MAX). */
 const CHUNKS_MAX = 1024;
 
 /**
- * The log's disk on a real folder. Files stay open, and operations on a file run one after the
- * other.
+ * The write-ahead log's `Disk` on a real folder. Files stay open, and the operations on each file
+ * run in order.
  */
 export class NodeDisk implements Disk {
-  /** Is told how long each `writeAndSync` has taken. */
+  /** Receives the duration of each `writeAndSync`. */
   onSynced: (tookMs: number) => void = () => {};
   readonly #folder: string;
   readonly #folderFd: number;
@@ -38,8 +38,8 @@ export class NodeDisk implements Disk {
   #closed = false;
 
   /**
-   * Without `compression` the disk reads compressed segments, but makes none. Without a `thread` it
-   * leaves all its work to Node's pool.
+   * With `compression` null it reads compressed segments but creates none. With `thread` null all
+   * I/O goes through Node's thread pool.
    */
   constructor(
     folder: string,
@@ -145,7 +145,7 @@ export class NodeDisk implements Disk {
     if (file !== null) this.#compressor?.add(name, file);
   }
 
-  /** Gives up compressing for good, so that the disk is soon no longer `busy`. */
+  /** Stops compression permanently, so that the disk soon ceases to be `busy`. */
   stopCompressing(): void {
     this.#compressor?.stop();
   }
@@ -155,13 +155,13 @@ export class NodeDisk implements Disk {
     return bavail * bsize;
   }
 
-  /** Tells whether any operation is under way. */
+  /** Whether any operation, removal or compression is in progress. */
   get busy(): boolean {
     if (this.#removals > 0 || this.#compressor?.busy === true) return true;
     return [...this.#files.values()].some(({ busy }) => busy);
   }
 
-  /** Closes all files. No operation may be under way. */
+  /** Closes all files. No operation may be in progress. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -194,7 +194,10 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /** Creates the file if there is none. An error goes to `done` later, like any other. */
+  /**
+   * Returns the open file, and creates it if it is missing. On failure it returns null, and passes
+   * the error to `done` asynchronously.
+   */
   #file(name: string, done: DiskDone): OpenFile | null {
     try {
       return this.#existing(name) ?? this.#open(name, 'wx+');
@@ -212,7 +215,10 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** The result ends an operation: the file's next one begins, and the caller is told. */
+/**
+ * Returns the completion callback for a file operation. It starts the file's next operation, and
+ * then calls `done`.
+ */
 function ending(operation: string, name: string, finished: () => void, done: DiskDone): DiskDone {
   return (error) => {
     finished();
@@ -220,7 +226,10 @@ function ending(operation: string, name: string, finished: () => void, done: Dis
   };
 }
 
-/** Does the writes one after the other, up to the first that fails. There must be one. */
+/**
+ * Performs the writes in order, and stops at the first failure. `writes` must not be empty. A
+ * compressed file is decompressed first.
+ */
 function writeTo(file: OpenFile, writes: readonly DiskWrite[], done: DiskDone): void {
   if (file.isCompressed) {
     file.expand().then(() => writeTo(file, writes, done), done);
@@ -234,7 +243,7 @@ function writeTo(file: OpenFile, writes: readonly DiskWrite[], done: DiskDone): 
   });
 }
 
-/** Writes everything, and continues after short writes. */
+/** Writes all chunks at `offset`, continuing after short writes. */
 function writeAll(
   fd: number,
   offset: number,

@@ -1,6 +1,9 @@
 import type { DiskWrite } from '../../core/disk.ts';
 
-/** A flush of more bytes takes so long that a few more trips between threads don't count. */
+/**
+ * Largest flush that the flush thread takes. A larger one is so slow that the extra thread switches
+ * of Node's pool don't matter.
+ */
 export const FLUSH_BYTES_MAX = 1 << 20;
 const WRITES_MAX = 2;
 const TEXT_BYTES_MAX = 1_024;
@@ -20,12 +23,12 @@ const FIELDS_AT = 8;
 const BYTES_AT = FIELDS_AT + 8 * FIELDS;
 
 /**
- * The logic thread and the flush thread share this memory. While the phase is `asked` it belongs
- * to the flush thread, and else to the logic thread.
+ * The shared memory through which the main thread passes log writes to the flush thread. The flush
+ * thread owns it during the phase `requested`, and the main thread otherwise.
  */
 export class FlushMemory {
   readonly buffer: SharedArrayBuffer;
-  /** This array has one number, a Phase, which is touched through Atomics alone. */
+  /** One element, the current `FlushPhase`. Access it only through Atomics. */
   readonly phase: Int32Array;
   readonly #fields: Float64Array;
   readonly #bytes: Buffer;
@@ -37,7 +40,7 @@ export class FlushMemory {
     this.#bytes = Buffer.from(buffer, BYTES_AT);
   }
 
-  /** Gives false if the writes don't fit. */
+  /** Copies the writes into the shared memory. Returns false if they don't fit. */
   putWrites(fd: number, writes: readonly DiskWrite[]): boolean {
     let bytes = 0;
     for (const { chunks } of writes) for (const chunk of chunks) bytes += chunk.length;
@@ -61,7 +64,10 @@ export class FlushMemory {
     return this.#fields[Field.fd]!;
   }
 
-  /** The last flush has taken this long. The logic thread may hear of its end much later. */
+  /**
+   * Duration of the last flush, measured by the flush thread. The main thread may notice its end
+   * much later.
+   */
   get tookMs(): number {
     return this.#fields[Field.tookMs]!;
   }
@@ -79,7 +85,7 @@ export class FlushMemory {
     }
   }
 
-  /** This says what went wrong while the phase is `failed`, and takes the place of the writes. */
+  /** The error message while the phase is `failed`. It is stored in place of the writes. */
   get failure(): string {
     return this.#bytes.toString('utf8', 0, this.#fields[Field.textBytes]);
   }

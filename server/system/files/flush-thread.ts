@@ -4,15 +4,19 @@ import { FLUSH_WORKER } from '../../../package/files.ts';
 import type { DiskDone, DiskWrite } from '../../core/disk.ts';
 import { FlushMemory, Phase } from './flush-memory.ts';
 
-/** Linux shows the thread by this name, from Node 24 on. */
+/** The thread's name in Linux tools, from Node 24 on. */
 const FLUSH_THREAD_NAME = 'log-flush';
 
 /**
- * Writes and syncs in one trip to another thread. Node's pool takes a trip for each call, and on a
- * busy machine the waiting for a core, there and back, takes longer than the disk does.
+ * Writes and syncs the write-ahead log in one round trip to a dedicated thread. Node's pool needs a
+ * round trip per system call, and on a busy machine waiting for a core takes longer than the disk
+ * does.
  */
 export class FlushThread {
-  /** Flushes are refused until then. This rejects if the thread can't start, and must be caught. */
+  /**
+   * Resolves once the thread accepts flushes. It rejects if the thread can't start, and must be
+   * caught.
+   */
   readonly ready: Promise<unknown>;
   readonly #memory = new FlushMemory();
   readonly #worker = new Worker(FLUSH_WORKER, {
@@ -22,12 +26,15 @@ export class FlushThread {
   #done: DiskDone | null = null;
   #isGone = false;
   readonly #isUnawaited: () => boolean;
-  /** Nothing wakes this thread when the flush under way ends. */
+  /**
+   * Whether the flush in progress will end without waking the main thread, so that `poll` must be
+   * called.
+   */
   #isUnwatched = false;
 
   /**
-   * While `isUnawaited` is true, the end of a flush that begins wakes nobody. The caller then owes a
-   * call of `look`.
+   * If `isUnawaited` returns true when a flush begins, that flush ends without waking the main
+   * thread. The caller must then call `poll`.
    */
   constructor(isUnawaited: () => boolean = () => false) {
     this.#isUnawaited = isUnawaited;
@@ -36,13 +43,14 @@ export class FlushThread {
       this.#isGone = true;
       this.#finish(error);
     });
-    // Only a flush under way keeps the process alive.
+    // Only a flush in progress keeps the process alive.
     this.#worker.unref();
   }
 
   /**
-   * Gives false, and does nothing, while the thread starts or is at work, once it has failed, and
-   * if the writes are too large. The caller must then do them in another way.
+   * Starts writing and syncing in the flush thread. Returns false, having done nothing, if the
+   * thread is starting, busy or dead, or the writes are too large. The caller must then fall back
+   * to ordinary I/O.
    */
   tryFlush(fd: number, writes: readonly DiskWrite[], done: DiskDone): boolean {
     const { phase } = this.#memory;
@@ -57,19 +65,22 @@ export class FlushThread {
     return true;
   }
 
-  /** The flush that has just ended took this long. */
+  /** Duration of the flush that has just ended. */
   get tookMs(): number {
     return this.#memory.tookMs;
   }
 
-  /** Ends an unwatched flush now if it is done, and otherwise as soon as it is. */
+  /**
+   * Completes a flush that was started without a wake-up: now if it is done, or else as soon as it
+   * is.
+   */
   look(): void {
     if (!this.#isUnwatched) return;
     this.#isUnwatched = false;
     this.#look();
   }
 
-  /** No flush may be under way. */
+  /** Terminates the thread. No flush may be in progress. */
   async close(): Promise<void> {
     this.#isGone = true;
     await this.#worker.terminate();
@@ -81,7 +92,10 @@ export class FlushThread {
     else setImmediate(this.#look);
   }
 
-  /** A wake-up proves nothing, for it may be that of the flush before. Only the phase does. */
+  /**
+   * Completes the flush if the phase shows that it has ended, or else waits again. A wake-up alone
+   * proves nothing, because it may belong to the previous flush.
+   */
   readonly #look = (): void => {
     const phase = Atomics.load(this.#memory.phase, 0);
     if (phase === Phase.asked) this.#await();

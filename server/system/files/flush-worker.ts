@@ -2,7 +2,8 @@ import { fdatasyncSync, writeSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { FlushMemory, Phase } from './flush-memory.ts';
 
-// This thread sleeps until it is given a flush. Clients wait for it, so it keeps its priority.
+// The flush thread: sleeps until it gets log writes, then writes and syncs them. It keeps normal
+// priority, because clients wait for it.
 
 const memory = new FlushMemory(workerData as SharedArrayBuffer);
 
@@ -10,7 +11,7 @@ enter(Phase.idle);
 parentPort!.postMessage('ready');
 try {
   for (;;) {
-    // The logic thread may be slow to tell of a flush that has been seen and done already.
+    // Loop, because the main thread's notification may arrive after its flush is already done.
     while (Atomics.load(memory.phase, 0) !== Phase.asked) Atomics.wait(memory.phase, 0, Phase.idle);
     const begunMs = performance.now();
     memory.forEachWrite(writeAll);

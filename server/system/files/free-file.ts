@@ -1,13 +1,16 @@
 import { close, fstat, ftruncate } from 'node:fs';
 import { promisify } from 'node:util';
 
-/** A disk that discards what is freed does nothing else meanwhile, some 40 ms for a whole segment. */
+/**
+ * Bytes freed per truncation. A disk that discards freed blocks (TRIM) does nothing else meanwhile,
+ * about 40 ms for a whole log segment.
+ */
 const STEP_BYTES = 2 << 20;
 
 /**
- * Closes a file that has lost its name, and gives its room back in steps between which the log can
- * sync. The folder must have been synced since, or a crash could bring the name back with a file
- * that is cut short. A file that somebody has given another name stays whole.
+ * Closes an unlinked file, truncating it in steps so that the write-ahead log can sync in between.
+ * The folder must have been synced since the unlink, or a crash could bring back a truncated file.
+ * A file that still has a hard link is left whole.
  */
 export async function freeFile(fd: number): Promise<void> {
   try {

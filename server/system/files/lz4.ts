@@ -1,11 +1,15 @@
 import { uncompressSync } from 'lz4-napi';
 
-/** `lz4-napi` writes a block behind its plain length, as a little-endian u32. */
+/**
+ * Size of the prefix in which `lz4-napi` stores a block's uncompressed length, as a little-endian
+ * u32.
+ */
 const LENGTH_BYTES = 4;
 
 /**
- * Gives null unless `block` is an lz4 block of at most `bytesMax` plain bytes. The library allocates
- * whatever length a block claims, so nothing from a disk or a line may reach it unchecked.
+ * Decompresses an lz4 block. Returns null if it is invalid, or larger than `bytesMax` uncompressed.
+ * The library allocates whatever length a block claims, so data from a disk or the network must go
+ * through this check.
  */
 export function decompress(block: Buffer, bytesMax: number): Buffer | null {
   if (block.length < LENGTH_BYTES) return null;

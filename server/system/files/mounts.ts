@@ -1,17 +1,20 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
-/** A line of a table in the form of fstab(5). */
+/** One line of a mount table in the format of fstab(5). */
 export interface Mount {
-  /** This is a device, a share, or the name of a file system that has neither. */
+  /** The mounted device or network share, or a file system's name if it has neither. */
   readonly source: string;
   readonly point: string;
 }
 
-/** Linux lists here what is mounted now. */
+/** Linux's table of the current mounts. */
 export const MOUNTED = '/proc/self/mounts';
 
-/** Gives the innermost mount of a table that holds `path`, which need not exist. */
+/**
+ * Returns the innermost mount that contains `path`, which need not exist, or null. `table` is the
+ * path of a mount table.
+ */
 export function mountOf(path: string, table: string): Mount | null {
   const real = `${realPathOf(resolve(path))}/`;
   const holding = mountsIn(table).filter(({ point }) => real.startsWith(join(point, '/')));
@@ -19,7 +22,7 @@ export function mountOf(path: string, table: string): Mount | null {
   return holding.sort((a, b) => a.point.length - b.point.length).at(-1) ?? null;
 }
 
-/** A system without such a table has no mounts. */
+/** Parses a mount table. A missing or unreadable table yields no mounts. */
 function mountsIn(table: string): Mount[] {
   let text: string;
   try {
@@ -35,14 +38,14 @@ function mountsIn(table: string): Mount[] {
   });
 }
 
-/** The tables write a space as \040. */
+/** Decodes a mount table's octal escapes, such as \040 for a space. */
 function unescaped(field: string): string {
   return field.replace(/\\([0-7]{3})/g, (_, octal: string) =>
     String.fromCharCode(Number.parseInt(octal, 8)),
   );
 }
 
-/** Follows the links in as much of the path as exists. */
+/** Resolves the symbolic links in the part of the path that exists. */
 function realPathOf(path: string): string {
   if (existsSync(path)) return realpathSync(path);
   return path === dirname(path) ? path : join(realPathOf(dirname(path)), basename(path));

@@ -12,23 +12,27 @@ type Task = (finished: () => void) => void;
 const COMPRESSED_DRAFT = '.lz4.tmp';
 const PLAIN_DRAFT = '.plain.tmp';
 
-/** A draft is a copy that has not replaced its file yet, so nothing is lost with it. */
+/**
+ * Whether the name is a temporary file from compressing or decompressing a log segment. It has not
+ * replaced its segment, so it is safe to delete.
+ */
 export function isDraft(name: string): boolean {
   return name.endsWith(COMPRESSED_DRAFT) || name.endsWith(PLAIN_DRAFT);
 }
 
 /**
- * A file of the log, plain or compressed. It changes its form by one rename of a durable draft, so a
- * crash leaves either form whole, and both read the same.
+ * An open file of the write-ahead log, compressed or not, with its queue of operations. It changes
+ * form by atomically renaming a synced temporary file, so a crash leaves one form intact, and both
+ * read the same.
  */
 export class OpenFile {
   /**
-   * The folder has the file's name durably. Nobody knows that of an existing file, for its creator
-   * may have died before the sync.
+   * Whether the file's directory entry is known to be synced. It starts false for an existing file
+   * too, because its creator may have died before the sync.
    */
   nameDurable = false;
   readonly #path: string;
-  /** The first operation is under way, and the others wait. */
+  /** The queue of operations. The first is running, and the others wait. */
   readonly #tasks: Task[] = [];
   #fd: number;
   #compressed: CompressedSegment | null;
@@ -40,7 +44,7 @@ export class OpenFile {
     this.#compressed = CompressedSegment.of(this.#fd);
   }
 
-  /** The descriptor may be another one in the next task. */
+  /** The file descriptor. Compression replaces it, so don't keep it beyond the current task. */
   get fd(): number {
     return this.#fd;
   }
@@ -72,13 +76,16 @@ export class OpenFile {
     if (this.#tasks.length === 1) task(finished);
   }
 
-  /** A task that writes or removes the file makes a compression that is under way give up. */
+  /** Queues a task that writes or removes the file. This aborts any compression in progress. */
   enqueueChange(task: Task): void {
     this.#changes += 1;
     this.enqueue(task);
   }
 
-  /** Other operations go on meanwhile. If this fails or gives up, the file stays as it is. */
+  /**
+   * Compresses the file if that is worthwhile, while other operations continue. If it fails or is
+   * aborted, the file is unchanged.
+   */
   async compress(mayGoOn: () => boolean): Promise<void> {
     const changes = this.#changes;
     const isWanted = () => changes === this.#changes && mayGoOn();
@@ -95,7 +102,10 @@ export class OpenFile {
     }
   }
 
-  /** A task must call this before it writes to a compressed file, as a repair after rot may. */
+  /**
+   * Decompresses the file in place. A task must call this before writing to a compressed file, as a
+   * repair of corruption may.
+   */
   expand(): Promise<void> {
     return this.#withDraft(PLAIN_DRAFT, async (draft, path) => {
       await this.#compressed!.expand(draft);
@@ -122,7 +132,10 @@ export class OpenFile {
     }
   }
 
-  /** Readers have the old form until the new one is open and has the name. */
+  /**
+   * Renames the temporary file over this one. Readers keep the old form until the new one is open
+   * and renamed.
+   */
   async #replaceBy(draft: string, isCompressed: boolean): Promise<void> {
     let spare = openSync(draft, 'r+');
     try {

@@ -1,8 +1,8 @@
 import { readSync } from 'node:fs';
 
 /**
- * Gives fewer bytes only at the end of the file. Callers keep parts of them for long, so they are
- * not in Node's shared pool.
+ * Reads `length` bytes at `offset`, or fewer at the end of the file. The buffer is not from Node's
+ * shared pool, because callers keep slices of it for long.
  */
 export function readAt(fd: number, offset: number, length: number): Buffer {
   const bytes = Buffer.allocUnsafeSlow(length);

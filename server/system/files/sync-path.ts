@@ -1,7 +1,7 @@
 import { close, closeSync, fsync, fsyncSync, open, openSync } from 'node:fs';
 import { promisify } from 'node:util';
 
-/** Makes a file durable, or the names of the files in a folder. */
+/** Calls fsync on a file, or on a folder to make its directory entries durable. */
 export function syncPath(path: string): void {
   const fd = openSync(path, 'r');
   try {
@@ -11,7 +11,7 @@ export function syncPath(path: string): void {
   }
 }
 
-/** Does what `syncPath` does, for a thread that must not wait for the disk. */
+/** Calls fsync on a file or folder without blocking the calling thread. */
 export async function syncPathInBackground(path: string): Promise<void> {
   const fd = await promisify(open)(path, 'r');
   try {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { z } from 'zod';
 import { syncPath } from './sync-path.ts';
 
-/** Gives null unless the text is JSON of this form. */
+/** Parses JSON against a schema. Returns null if it is malformed or doesn't match. */
 export function parseWhole<Value>(schema: z.ZodType<Value>, text: string): Value | null {
   try {
     return schema.parse(JSON.parse(text));
@@ -12,21 +12,20 @@ export function parseWhole<Value>(schema: z.ZodType<Value>, text: string): Value
   }
 }
 
-/** Writes a small JSON file durably. After a power cut it is there whole or not at all. */
+/** Writes a small JSON file atomically and durably. A power cut never leaves it partly written. */
 export function writeWhole(folder: string, name: string, value: unknown): void {
   writeWholeText(folder, name, `${JSON.stringify(value, null, 2)}\n`);
 }
 
 /**
- * The text is durable before the file has its name, so that whoever finds the file can trust it.
- * `mode` says who may read it.
+ * Writes a text file atomically and durably: it syncs a temporary file, renames it, and syncs the
+ * folder. `mode` sets the file's permissions.
  */
 export function writeWholeText(folder: string, name: string, text: string, mode = 0o666): void {
   const draft = join(folder, `${name}.tmp`);
   const fd = openSync(draft, 'w', mode);
   try {
-    // This writes everything or throws. A disk that gets full may take only a part of one write,
-    // and tell so by nothing but the length.
+    // Unlike a single write, which may be short on a full disk, this writes everything or throws.
     writeFileSync(fd, text);
     fsyncSync(fd);
   } finally {

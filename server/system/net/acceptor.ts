@@ -5,7 +5,10 @@ import type { ServerTls } from '../tls/server-tls.ts';
 import { type Handshake, HandshakeQueue } from './handshake-queue.ts';
 import { ARRIVAL_BYTES_MAX, ARRIVALS_MAX, HANDSHAKE_MS_MAX } from './limits.ts';
 
-/** TLS begins with a record of this type. HTTP begins with a letter. */
+/**
+ * The first byte of a TLS connection (the record type of a handshake). Plaintext HTTP begins with a
+ * letter.
+ */
 const HANDSHAKE_RECORD = 0x16;
 const RECORD_HEADER_BYTES = 5;
 
@@ -14,18 +17,21 @@ interface Arrival extends Handshake {
 }
 
 /**
- * Takes the connections of one port, with TLS or without as their first byte says. It judges
- * nobody: a caller that is refused is told why by gRPC, which needs the connection. Each port has an
- * acceptor of its own, so that clients never keep servers waiting.
+ * Accepts one port's connections as TLS or plaintext, depending on their first byte. It leaves
+ * authorization to the layer above, which needs the connection to tell a caller why it is refused.
+ * Each port has its own acceptor, so that clients never delay peers.
  */
 export class Acceptor {
-  /** This server never listens, and only shakes hands. */
+  /** A TLS server that never listens, and only performs the handshakes. */
   readonly #server: Server;
-  /** A caller that names no protocol in its handshake speaks HTTP/1.1. */
+  /** Whether clients must negotiate a protocol by ALPN. One that names none speaks HTTP/1.1. */
   readonly #needsAlpn: boolean;
   readonly #queue = new HandshakeQueue();
   readonly #arrivals = new Map<Socket, Arrival>();
-  /** These have not sent their first message whole. They cost no work, and hold no place. */
+  /**
+   * The connections that have not sent a complete first TLS record, with their timeouts. They cost
+   * no CPU, and hold no handshake slot.
+   */
   readonly #silent = new Map<Socket, NodeJS.Timeout>();
 
   constructor(tls: ServerTls, port: Port, protocols: readonly string[] = ['h2']) {
@@ -41,7 +47,10 @@ export class Acceptor {
     this.#server.on('tlsClientError', (_, secure) => secure.destroy());
   }
 
-  /** `take` gets the socket itself if it is plaintext, or a TLSSocket after its handshake. */
+  /**
+   * Takes over a new socket. `take` gets the socket itself if it is plaintext, or a TLSSocket after
+   * the handshake.
+   */
   accept(socket: Socket, take: (socket: Socket) => void): void {
     let bytes = Buffer.alloc(0);
     const read = (chunk: Buffer) => {
@@ -66,7 +75,7 @@ export class Acceptor {
       take,
     };
     this.#arrivals.set(socket, arrival);
-    // The socket is read while it waits, so that no work is done for a caller that has left.
+    // Keep reading while the socket waits, so that no handshake is done for a caller that has gone.
     socket.setNoDelay().on('data', read);
     socket.on('error', () => socket.destroy());
     socket.once('close', () => this.#forget(socket));
@@ -75,13 +84,13 @@ export class Acceptor {
     if (this.#silent.size > ARRIVALS_MAX) this.#drop(this.#silent.keys().next().value!);
   }
 
-  /** Ends the connections that nobody has taken yet. */
+  /** Closes the connections that have not been handed over yet. */
   close(): void {
     for (const socket of this.#arrivals.keys()) this.#drop(socket);
   }
 
   #secured(secure: TLSSocket): void {
-    // Node has no public way from a TLS socket to the one that it wraps.
+    // Node has no public way to get the raw socket under a TLS socket.
     const { _parent: socket } = secure as TLSSocket & { _parent: Socket };
     const arrival = this.#arrivals.get(socket);
     this.#forget(socket);

@@ -6,14 +6,13 @@ import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import { EvenkeelError } from '../../core/error.ts';
 import { hostAndPort } from './host-and-port.ts';
 
-/** Node publishes each server that has begun to listen on this channel. */
+/** The diagnostics channel on which Node publishes each server that has started listening. */
 const LISTENING = 'tracing:net.server.listen:asyncEnd';
 
 /**
- * Gives host:port, with the real port if 0 was asked for. Throws `port_in_use`.
- *
- * `guard` gets the HTTP/2 servers underneath, one for each address of the host. grpc-js gives
- * nobody access to them.
+ * Binds a gRPC server, and returns its host:port, with the actual port if 0 was requested. Throws
+ * `port_in_use`. `guard` receives the underlying HTTP/2 servers, one per IP address of the host,
+ * which grpc-js doesn't expose.
  */
 export async function bind(
   server: Server,
@@ -49,8 +48,8 @@ function portOf(server: NetServer): number | null {
 }
 
 /**
- * Throws `port_in_use` if nobody could listen there now, so that a start can fail before it changes
- * anything.
+ * Throws `port_in_use` if the address can't be bound now, so that startup can fail before it
+ * changes anything.
  */
 export async function checkFree(address: string): Promise<void> {
   const probe = createServer();
@@ -58,7 +57,7 @@ export async function checkFree(address: string): Promise<void> {
   await new Promise((closed) => probe.close(closed));
 }
 
-/** Listens with a server that is not gRPC's. Throws `port_in_use`. */
+/** Starts a non-gRPC server listening at the address. Throws `port_in_use`. */
 export async function listen(server: NetServer, address: string): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   server.once('error', reject);
@@ -71,8 +70,8 @@ export async function listen(server: NetServer, address: string): Promise<void> 
 }
 
 /**
- * Listens at each address of the host that this machine has, as gRPC does: `localhost` has two.
- * Throws `port_in_use` if there is none.
+ * Listens on every local IP address that the host name resolves to, as gRPC does: `localhost` has
+ * two. Throws `port_in_use` if none can be bound.
  */
 export async function listenOnAll(
   address: string,
@@ -86,7 +85,7 @@ export async function listenOnAll(
     found.map(async (one) => {
       const server = createServer(onConnection);
       await listen(server, `${one.address}:${port}`);
-      // A connection that can't be accepted is tried again by its caller.
+      // A failed accept is harmless: the caller connects again.
       return server.on('error', () => {});
     }),
   );

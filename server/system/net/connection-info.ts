@@ -4,34 +4,42 @@ import type { Trust } from '../tls/credentials.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { ShownCertificate } from '../tls/shown-certificate.ts';
 
-/** A connection to the users' port tells this of its caller. */
+/** What the transport knows about the caller at the other end of a client connection. */
 export interface ConnectionInfo {
-  /** This is the caller's host:port. */
+  /** The caller's host:port. */
   readonly address: string;
   readonly isLoopback: boolean;
   readonly isEncrypted: boolean;
-  /** A token may be bound to this: the SHA-256 of the certificate that was shown, in base64url. */
+  /**
+   * The SHA-256 of the client's certificate in base64url, if it presented one. A token may be bound
+   * to it.
+   */
   readonly thumbprint?: string;
   /**
-   * This is cheap enough for each call. The result changes when a client's certificate expires,
-   * when its CA leaves the file, and when servers come and go.
+   * Returns the identity that the connection proves now. Cheap enough for every call. The result
+   * changes when a client's certificate expires, its CA is no longer trusted, or the cluster's
+   * members change.
    */
   proof(): Proof;
 }
 
+/** The identity that a connection's certificate proves, or why the connection is refused. */
 export type Proof =
-  /** The caller speaks plaintext where that is allowed, or TLS without a certificate. */
+  /** The caller uses plaintext where that is allowed, or TLS without a certificate. */
   | { readonly kind: 'none' }
   | { readonly kind: 'client'; readonly name: string }
-  /** The certificate is signed by a CA of `tls.caFile`, and bears a member's `certName`. */
+  /**
+   * The caller is a cluster member: its certificate is signed by a CA in `tls.caFile`, and has that
+   * member's `certName`.
+   */
   | { readonly kind: 'server'; readonly id: number }
   | {
       readonly kind: 'refused';
-      /** One line says what is wrong and what to do. */
+      /** One line that says what is wrong and what to do. */
       readonly why: string;
       /**
-       * The certificate was good when the connection began. The caller may well have a newer one
-       * by now, so it is told to connect again, and not that it is refused for good.
+       * Set if the certificate was valid when the connection began. The caller may have a newer one
+       * by now, so it is told to reconnect instead of being refused for good.
        */
       readonly hasLapsed?: true;
     };
@@ -41,16 +49,16 @@ export interface Member {
   readonly certName: string;
 }
 
-/** A server with TLS judges its callers by this. */
+/** What a server with TLS needs to identify callers: its trusted CAs and the cluster's members. */
 export interface ConnectionRules {
   readonly tls: ServerTls;
-  /** Gives the servers of the cluster, as the same array until they change. */
+  /** Returns the cluster's servers. The array is the same object until they change. */
   members(): readonly Member[];
 }
 
 const NONE: Proof = { kind: 'none' };
 
-/** `rules` is null on a server without TLS. */
+/** Describes a new connection. `rules` is null on a server without TLS. */
 export function connectionInfoOf(socket: Socket, rules: ConnectionRules | null): ConnectionInfo {
   const host = hostOf(socket);
   const isLoopback = host === '::1' || host.startsWith('127.');
@@ -65,13 +73,16 @@ export function connectionInfoOf(socket: Socket, rules: ConnectionRules | null):
   return { ...line, proof: () => proof };
 }
 
-/** Gives the host:port of the other end. */
+/** Returns the host:port of the socket's remote end. */
 export function addressOf(socket: Socket): string {
   const host = hostOf(socket);
   return `${isIPv6(host) ? `[${host}]` : host}:${socket.remotePort ?? 0}`;
 }
 
-/** A port that takes both kinds of address gives those of IPv4 in the form of IPv6. */
+/**
+ * Returns the remote IP address, without the `::ffff:` prefix that a dual-stack port adds to IPv4
+ * addresses.
+ */
 function hostOf({ remoteAddress = 'unknown' }: Socket): string {
   return remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
 }
@@ -82,7 +93,9 @@ function plaintextProof({ plaintext }: ServerTls, isLoopback: boolean): Proof {
   return { kind: 'refused', why: `this server does not accept plaintext${from}: connect with TLS` };
 }
 
-/** A proof holds while what it was found with stays, and until its time. */
+/**
+ * A cached identity, valid until `untilMs` and while the trusted CAs and the members are unchanged.
+ */
 interface Finding {
   readonly proof: Proof;
   readonly trust: Trust;

@@ -6,21 +6,21 @@ import { ShownCertificate } from '../tls/shown-certificate.ts';
 import { hostAndPort } from './host-and-port.ts';
 import { HANDSHAKE_MS_MAX } from './limits.ts';
 
-/** Another server is expected at this host:port, with this name in its certificate. */
+/** The server to connect to: its host:port, and the name that its certificate must have. */
 export interface Callee {
   readonly address: string;
   readonly certName: string;
 }
 
-/** Somebody answers at the address, but has not proved to be the server that is expected. */
+/** Something answers at the address, but has not proved to be the expected server. */
 export class WrongCallee extends Error {
   override readonly name = 'WrongCallee';
 }
 
 /**
- * Makes a new TCP connection to another server ready for one of the protocols. Nothing is sent over it
- * before the other end has proved its name. If that speaks no TLS, and servers may do without, the
- * result is a second connection in plaintext. A bad certificate is never a reason to fall back.
+ * Upgrades a new TCP connection to a peer to TLS, and verifies the peer's name before anything is
+ * sent. If the peer doesn't speak TLS and plaintext is allowed, it returns a new plaintext
+ * connection instead. A bad certificate never causes that fallback.
  */
 export async function secured(
   tcp: Socket,
@@ -36,7 +36,7 @@ export async function secured(
     secureContext: tls.credentials.context,
     ALPNProtocols: [...protocols],
     ...(isIP(certName) === 0 && { servername: certName }),
-    // Both are checked below. Node's own check of names takes wildcards and common names.
+    // Both are checked below. Node's own name check would accept wildcards and common names.
     rejectUnauthorized: false,
     checkServerIdentity: () => undefined,
   });
@@ -45,7 +45,7 @@ export async function secured(
   } catch (cause) {
     const { code = '' } = cause as NodeJS.ErrnoException;
     const isOtherProtocol = code.startsWith('ERR_SSL_');
-    // A server without TLS may hang up so fast that its answer is lost.
+    // A server without TLS may hang up so fast that its response is lost.
     if (peersMaySpeakPlaintext(tls) && (isOtherProtocol || code === 'ECONNRESET')) {
       return reach(connect(hostAndPort(address)), 'connect');
     }
@@ -60,8 +60,9 @@ export async function secured(
 }
 
 /**
- * Gives null if the other end is the server with that name, or else the reason. The connection of
- * one that is accepted outlives its certificate, but is closed when its CA leaves the file.
+ * Returns null if the certificate proves the peer to be the server `certName`, or else the reason.
+ * An accepted connection outlives its certificate's expiry, but is closed if its CA is no longer
+ * trusted.
  */
 export function holdToName(
   socket: Socket,

@@ -5,7 +5,10 @@ interface Named {
   readonly address: string;
 }
 
-/** This server lacks what a call needs, and has done nothing. The error names those that have it. */
+/**
+ * The error for a call that needs a replica which this server doesn't have. Nothing was done, and
+ * it names the servers that can serve the call.
+ */
 export class ElsewhereError extends EvenkeelError {
   readonly addresses: readonly string[];
 

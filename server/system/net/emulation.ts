@@ -1,37 +1,44 @@
 import type { ServerId } from '../../../consensus/types.ts';
 
 /**
- * The emulated network treats messages from one server to another like this. The sender applies it
- * for its direction, before gRPC gets a message. Control and bulk have queues of their own.
+ * The emulated network conditions for messages from one server to another. The sender applies them
+ * before gRPC gets a message, separately for the control and bulk streams.
  */
 export interface Link {
   /**
-   * The one-way delay. Messages are never faster; due-timer.ts says how much slower they may be.
+   * The one-way delay. Messages are never faster, but timer resolution may make them slower
+   * (due-timer.ts).
    */
   readonly delayMs: number;
-  /** Each message is delayed by up to this much more, evenly spread. Their order stays. */
+  /** Maximum extra delay per message, uniformly distributed. Messages stay in order. */
   readonly jitterMs: number;
-  /** Messages vanish silently, including those under way. Afterwards both sides connect again. */
+  /**
+   * Whether messages are dropped silently, including those in flight. Both sides reconnect
+   * afterwards.
+   */
   readonly cut: boolean;
-  /** Nothing passes, and nothing is lost: whatever the queue can hold passes afterwards. */
+  /** Whether messages are held back. As many as the queue can hold are delivered afterwards. */
   readonly blackHole: boolean;
-  /** The bandwidth of one lane, where 0 is unlimited. */
+  /** The bandwidth of each peer stream. 0 means unlimited. */
   readonly bandwidthBytesPerSecond: number;
   /**
-   * This share of packets is lost. As over TCP, nothing is missing in the end: the lost part, and
-   * everything behind it, comes later.
+   * Fraction of packets that are lost. As with TCP, nothing is missing in the end: a lost packet
+   * and everything behind it arrive later.
    */
   readonly lossShare: number;
 }
 
-/** A zone, a server, or '*' for every server of another zone. */
+/** One end of an emulated link: a zone, a server id, or '*' for every server in another zone. */
 export type LinkEnd = string | ServerId;
 
-/** Fields that a rule does not name stay as the rules before it have left them. */
+/**
+ * A network emulation rule for the links from `from` to `to`. Fields that it omits keep the values
+ * from earlier rules.
+ */
 export interface LinkRule extends Partial<Link> {
   readonly from: LinkEnd;
   readonly to: LinkEnd;
-  /** The rule also counts for the way back. */
+  /** Whether the rule also applies in the opposite direction. */
   readonly bothWays?: boolean;
 }
 
@@ -50,8 +57,8 @@ export const PLAIN_LINK: Link = {
 };
 
 /**
- * Gives the link that the rules make of one direction. All matching rules count, and later ones
- * override earlier ones.
+ * Returns the emulated conditions from one server to another. All matching rules apply, and later
+ * ones override earlier ones.
  */
 export function linkOf(rules: readonly LinkRule[], from: Place, to: Place): Link {
   let link = PLAIN_LINK;
@@ -68,16 +75,23 @@ function matches(end: LinkEnd, place: Place, other: Place): boolean {
   return typeof end === 'number' ? end === place.id : end === place.zone;
 }
 
-/** Nothing arrives through a silent link, so a connection neither opens nor is seen to close. */
+/**
+ * Whether nothing arrives through the link, so that a connection can neither open nor be seen to
+ * close.
+ */
 export function isSilent(link: Link): boolean {
   return link.cut || link.blackHole;
 }
 
-/** The one-way delays of the default zones: within a city, and between cities. */
+/** The emulated one-way delay between zones of the same city. */
 export const CITY_DELAY_MS = 0.5;
+/** The emulated one-way delay between zones in different cities. */
 export const REMOTE_DELAY_MS = 8;
 
-/** Gives zones that all run on one machine the delays of real ones. */
+/**
+ * Returns emulation rules that give zones on one machine realistic delays, within and between
+ * cities.
+ */
 export function cityLinks(zones: readonly { name: string; city: string }[]): LinkRule[] {
   return zones.flatMap((a, i) =>
     zones.slice(i + 1).map((b) => ({

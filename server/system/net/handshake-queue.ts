@@ -8,7 +8,7 @@ import {
 } from './limits.ts';
 
 export interface Handshake {
-  /** This is the address of the caller's machine. */
+  /** The IP address of the connecting machine. */
   readonly host: string;
   begin(): void;
   /** Closes the connection. */
@@ -16,14 +16,15 @@ export interface Handshake {
 }
 
 /**
- * Decides when the handshakes of one port begin, and ends those that take too long. Hosts take
- * turns, so that one with a thousand connections doesn't keep the others waiting.
+ * Limits one port's concurrent TLS handshakes, and aborts slow ones. Client hosts are served round
+ * robin, so that one with a thousand connections doesn't delay the others.
  */
 export class HandshakeQueue {
-  /** The first host is next. */
+  /** The handshakes that have not begun, by client host. The first host is served next. */
   readonly #waiting = new Map<string, Set<Handshake>>();
   #waitingCount = 0;
   readonly #running = new Map<Handshake, NodeJS.Timeout>();
+  /** Slow handshakes that have given up their slot but may still complete, with their timeouts. */
   readonly #aside = new Map<Handshake, NodeJS.Timeout>();
   #isDue = false;
 
@@ -38,7 +39,9 @@ export class HandshakeQueue {
     this.#beginSoon();
   }
 
-  /** The handshake has ended, well or not, or its caller has left before it began. */
+  /**
+   * Forgets a handshake that has succeeded or failed, or whose caller disconnected before it began.
+   */
   remove(handshake: Handshake): void {
     const ofHost = this.#waiting.get(handshake.host);
     if (ofHost?.delete(handshake)) this.#waitingCount -= 1;
@@ -50,7 +53,10 @@ export class HandshakeQueue {
     this.#beginSoon();
   }
 
-  /** A place is given away once in a turn of the event loop, so consensus runs in between. */
+  /**
+   * Starts waiting handshakes in the next event-loop iteration. A slot is reused at most once per
+   * iteration, so that consensus runs in between.
+   */
   #beginSoon(): void {
     if (this.#isDue || this.#waitingCount === 0) return;
     this.#isDue = true;
@@ -71,7 +77,10 @@ export class HandshakeQueue {
     return this.#waiting.keys().find(isAnswering);
   }
 
-  /** The newest goes first, so that a caller never waits for a whole flood that came before it. */
+  /**
+   * Starts the host's newest handshake (LIFO), so that a caller never waits for a whole flood that
+   * came before it.
+   */
   #beginOneOf(host: string): void {
     const ofHost = this.#waiting.get(host)!;
     const handshake = [...ofHost].at(-1)!;

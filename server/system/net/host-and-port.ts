@@ -1,4 +1,4 @@
-/** Splits host:port as Node's sockets want it: an IPv6 host has no brackets there. */
+/** Splits host:port for Node's sockets, removing the brackets from an IPv6 host. */
 export function hostAndPort(address: string): { readonly host: string; readonly port: number } {
   const colon = address.lastIndexOf(':');
   const host = address.slice(0, colon).replace(/^\[(.*)\]$/, '$1');

@@ -12,32 +12,41 @@ export interface Answer {
 }
 
 export interface HttpPort {
-  /** With this the port takes HTTPS beside HTTP, and `answer` judges which a caller may speak. */
+  /**
+   * If set, the port accepts HTTPS as well as HTTP, and `answer` must refuse plaintext where it
+   * isn't allowed.
+   */
   readonly tls: ServerTls | null;
-  /** A further connection takes the place of one of the host that has most. */
+  /**
+   * Maximum connections. A new one beyond it evicts the longest idle connection of the host that
+   * has the most.
+   */
   readonly connectionsMax: number;
   /**
-   * A connection is closed when nothing passes over it for this long during a request. The headers
-   * must be whole within this time, and the body within twice as long.
+   * Idle timeout during a request. The headers must also be complete within it, and the body within
+   * twice as long.
    */
   readonly silenceMsMax: number;
-  /** A connection that asks more while this many answers are not sent yet is closed. */
+  /** Maximum pipelined requests awaiting a response. A connection that exceeds it is closed. */
   readonly unansweredMax: number;
   readonly answer: (request: IncomingMessage) => Promise<Answer>;
-  /** This gets the errors that a caller sees only as status 500. */
+  /** Receives unexpected errors, which the client sees only as status 500. */
   readonly onDefect: (error: unknown) => void;
 }
 
 interface Connection {
   readonly host: string | undefined;
   unanswered: number;
-  /** Closes the connection unless a further request comes. */
+  /** Closes the connection unless another request arrives. */
   timer?: NodeJS.Timeout;
 }
 
-/** Serves HTTP/1.1, and bounds what callers can hold open. Throws `port_in_use`. */
+/**
+ * Starts an HTTP/1.1 server that limits its connections, pipelining and idle time. Throws
+ * `port_in_use`.
+ */
 export async function serveHttp(address: string, port: HttpPort): Promise<{ close(): void }> {
-  // The connection that has asked nothing for longest comes first.
+  // Ordered by the time of the last request, oldest first.
   const connections = new Map<Socket, Connection>();
   const timeouts = {
     keepAliveTimeout: KEEP_ALIVE_MS,
@@ -62,7 +71,7 @@ export async function serveHttp(address: string, port: HttpPort): Promise<{ clos
     const send = ({ status, body, headers }: Answer) => {
       response.writeHead(status, { 'content-type': 'text/plain', ...headers }).end(body);
       if (socket.destroyed || connection.unanswered > 1) return;
-      // Node's timeouts miss a caller that reads the answer slowly, or sends only empty lines.
+      // Node's timeouts miss a client that reads the response slowly, or sends only empty lines.
       connection.timer = setTimeout(() => socket.destroy(), KEEP_ALIVE_MS + port.silenceMsMax);
     };
     port.answer(request).then(send, (error: unknown) => {
@@ -78,7 +87,7 @@ export async function serveHttp(address: string, port: HttpPort): Promise<{ clos
       clearTimeout(connection.timer);
       connections.delete(socket);
     });
-    // A newcomer always gets in, however many connections others keep.
+    // A new connection always gets in, however many others are open.
     if (connections.size > port.connectionsMax) {
       const hosts = Map.groupBy(connections.keys(), (one) => connections.get(one)!.host);
       const [longest] = hosts.values().reduce((a, b) => (b.length > a.length ? b : a));
@@ -93,9 +102,10 @@ export async function serveHttp(address: string, port: HttpPort): Promise<{ clos
     acceptor === null ? take(socket) : acceptor.accept(socket, take),
   );
   await listen(server, address);
-  // `http` is given its sockets, and Node checks the timeouts only of a server that listens.
+  // `http` gets its sockets by hand, and Node enforces timeouts only on a server that has emitted
+  // this.
   http.emit('listening');
-  // A connection that can't be accepted is tried again by its caller.
+  // A failed accept is harmless: the caller connects again.
   server.on('error', () => {});
   return {
     close: () => {

@@ -2,7 +2,10 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { CallCredentials, ChannelCredentials, type experimental } from '@grpc/grpc-js';
 
-/** With these credentials grpc-js leaves the handshake of each connection to `secure`. */
+/**
+ * grpc-js channel credentials that delegate each connection's TLS handshake to the function
+ * `secure`.
+ */
 export class OwnTlsChannel extends ChannelCredentials {
   readonly #secure: (tcp: Socket) => Promise<Socket>;
   readonly #calls: CallCredentials;

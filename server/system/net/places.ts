@@ -2,19 +2,25 @@ import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { ConnectionInfo } from './connection-info.ts';
 
-/** Shares a number of places among names, such as those for open calls. */
+/** A fixed number of slots, such as those for open calls, shared fairly among caller names. */
 export class Places<Holder> {
   readonly #byName = new Map<string, Set<Holder>>();
   readonly #reserve: number;
   #free: number;
 
-  /** A name that is alone leaves `reserve` places free, so that a second name can get in. */
+  /**
+   * `reserve` is the number of slots that a lone name must leave free, so that a second name can
+   * get in.
+   */
   constructor(count: number, reserve = 0) {
     this.#reserve = reserve;
     this.#free = count;
   }
 
-  /** A name that is alone may have all but the reserve. Beside others it stops at as many as are left free. */
+  /**
+   * Whether the name may take another slot. Alone, it may take all except the reserve. With other
+   * holders, it must hold fewer slots than remain free.
+   */
   hasOneFor(name: string): boolean {
     const held = this.heldBy(name);
     return this.#free > (this.#byName.size > 1 ? held : Math.min(held, this.#reserve));
@@ -24,7 +30,10 @@ export class Places<Holder> {
     return this.#byName.get(name)?.size ?? 0;
   }
 
-  /** Finds the newest holder of the name with most places, if it has two more than `name`. */
+  /**
+   * Returns the holder to evict for `name`: the newest one of the name with the most slots, if that
+   * has at least 2 more than `name`.
+   */
   yieldingTo(name: string): Holder | undefined {
     const [most] = [...this.#byName.values()].sort((a, b) => b.size - a.size);
     return most !== undefined && most.size > this.heldBy(name) + 1 ? [...most].at(-1) : undefined;
@@ -35,7 +44,7 @@ export class Places<Holder> {
     this.#free -= 1;
   }
 
-  /** Does nothing if the holder has no place. */
+  /** Frees the holder's slot. Does nothing if it has none. */
   giveBack(name: string, holder: Holder): void {
     const holders = this.#byName.get(name);
     if (holders?.delete(holder) !== true) return;
@@ -45,19 +54,25 @@ export class Places<Holder> {
 }
 
 /**
- * Holds each name to the connections that its grants allow on this server. A connection counts from
- * the name's first call over it, for a token names nobody before.
+ * Enforces the per-caller connection limits that grants set on this server. A connection counts
+ * from the caller's first call on it, because a token identifies nobody before that.
  */
 export class ConnectionLimits {
   readonly #isOpen: (line: ConnectionInfo) => boolean;
-  /** Only names that an administrator has given a limit get here. The oldest line is first. */
+  /**
+   * Each caller's counted connections, oldest first. Bounded, because only names with a limited
+   * grant are added.
+   */
   readonly #byName = new Map<string, Set<ConnectionInfo>>();
 
   constructor(isOpen: (line: ConnectionInfo) => boolean) {
     this.#isOpen = isOpen;
   }
 
-  /** Counts the line, or gives the refusal of its calls. A `limit` of 0 is none. */
+  /**
+   * Counts the connection against the caller's limit. Returns an `overloaded` error if it is over
+   * that, or else null. A `limit` of 0 means unlimited.
+   */
   admit(name: string, line: ConnectionInfo, limit: number): EvenkeelError | null {
     if (limit === 0) return null;
     const known = this.#byName.get(name) ?? new Set();

@@ -2,15 +2,15 @@ import { ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
 import { shortLine } from '../text/plain-text.ts';
 
 /**
- * The details of a status may have this many UTF-16 units. Each takes at most nine bytes when
- * encoded, so the headers stay below the 8 KiB that clients of other languages take.
+ * Maximum length of a gRPC status's details, in UTF-16 code units. Each encodes to at most 9 bytes,
+ * so the headers stay below the 8 KiB that clients in other languages accept.
  */
 export const DETAILS_CHARS_MAX = 800;
 
 /**
- * All errors of every gRPC server leave through this interceptor. Details may quote what a caller
- * has sent. grpc-js throws out of its current callback if they hold half a surrogate pair, and
- * HTTP/2 ends the connection if headers take more than about 64 KiB.
+ * Truncates and sanitizes the details of every gRPC status, which may quote a caller's input.
+ * grpc-js throws on a lone surrogate, and HTTP/2 closes the connection if headers exceed about 64
+ * KiB.
  */
 export const plainStatuses: ServerInterceptor = (_method, call) =>
   new ServerInterceptingCall(call, {

@@ -1,9 +1,9 @@
 import type { ProxyEnv } from 'node:http';
 
 /**
- * Gives the option `proxyEnv` of an HTTP agent, or undefined if the environment names no proxy. The
- * variables mean what they do to curl and AWS's tools, whereas Node by itself would ignore a proxy
- * without a scheme, and take a domain in NO_PROXY for a single host.
+ * Returns the `proxyEnv` option for an HTTP agent, or undefined if no proxy is set. It reads the
+ * variables as curl and the AWS tools do. Node alone would ignore a proxy without a scheme, and not
+ * match subdomains of a NO_PROXY entry.
  */
 export function proxyEnv(): ProxyEnv | undefined {
   const [HTTP_PROXY, HTTPS_PROXY] = [proxyIn('HTTP_PROXY'), proxyIn('HTTPS_PROXY')];
@@ -18,7 +18,7 @@ function proxyIn(name: string): string {
   if (given === '') return '';
   const url = URL.parse(given.includes('://') ? given : `http://${given}`);
   if (url?.protocol === 'http:' || url?.protocol === 'https:') return url.href;
-  // The value may hold a password.
+  // Don't quote the value: it may contain a password.
   throw new Error(`${name} is not the URL of an HTTP proxy; set it like http://proxy.example:3128`);
 }
 

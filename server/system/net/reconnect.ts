@@ -6,9 +6,9 @@ const PAUSE_MS = 100;
 const REPEATS_MAX = (1.5 * RECONNECT_MS_MAX) / PAUSE_MS;
 
 /**
- * Repeats a call until its channel has had time to connect again. Between two attempts to connect, a
- * channel fails every call with the last error, even if the server is back. Use this where a failure
- * would refuse an operator's command, and not where another server can be asked instead.
+ * Retries a call that fails for lack of a connection, until its channel has had time to reconnect.
+ * During its backoff a channel fails every call, even if the server is back. Use it where a failure
+ * would refuse an operator's command, not where another server can be tried.
  */
 export async function withReconnect<T>(call: () => Promise<T>): Promise<T> {
   for (let repeats = 0; ; repeats += 1) {

@@ -8,21 +8,25 @@ import {
 import { type ChannelCredentials, Client, credentials } from '@grpc/grpc-js';
 import { encodeMessage } from '../../core/codec/messages.ts';
 
-/** An answer that takes longer counts as none, unless the caller says otherwise. */
+/** Default deadline of a unary call to another server. */
 export const CALL_MS_MAX = 2_000;
 
-/** While a server is down, its channel tries to connect this often, give or take a fifth. */
+/**
+ * Maximum backoff between attempts to reconnect to a server that is down. gRPC adds ±20 % of
+ * jitter.
+ */
 export const RECONNECT_MS_MAX = 1_000;
 
 const OPTIONS = {
-  // Pings go while calls wait, so that a server that hangs is noticed. An export may take long.
+  // Keepalive pings during calls detect a hung server, since an export may take long.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
-  // By default a server that comes back would be asked again only after up to two minutes, and
+  // With the default backoff, a server that comes back would not be called for up to 2 minutes, and
   // would cosign nothing until then.
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,
-  // Servers reach each other directly. A proxy in their environment is for buckets and token keys.
+  // Servers reach each other directly. A proxy in their environment is meant for buckets and token
+  // keys.
   'grpc.enable_http_proxy': 0,
 };
 
@@ -32,14 +36,17 @@ export interface Method<Input extends DescMessage, Output extends DescMessage>
   readonly output: Output;
 }
 
-/** Servers make their calls by `ServerCalls`, and commands by `UserCalls`. */
+/**
+ * Makes gRPC calls to specific servers. Implemented by `ServerCalls` for servers, and by
+ * `UserCalls` for commands.
+ */
 export type Calls = Pick<ServerCalls, 'call' | 'stream' | 'close'>;
 
 const pass = (bytes: Buffer): Buffer => bytes;
 
 /**
- * Calls one particular server, at the address that its users know. Calls fail with the ServiceError
- * of grpc-js, and are never repeated.
+ * Makes gRPC calls to a specific server's client address, with one cached channel per address.
+ * Calls fail with grpc-js's ServiceError, and are never retried.
  */
 export class ServerCalls {
   readonly #clients = new Map<string, Client>();
@@ -69,7 +76,9 @@ export class ServerCalls {
     return fromBinary(method.output, await promise);
   }
 
-  /** Yields the answers of a stream. Fails with the reason of `signal` once that is aborted. */
+  /**
+   * Yields the responses of a server stream. Throws the reason of `signal` once that is aborted.
+   */
   async *stream<Input extends DescMessage, Output extends DescMessage>(
     address: string,
     method: Method<Input, Output>,

@@ -4,11 +4,11 @@ import { type Callee, secured } from './dial.ts';
 import { OwnTlsChannel } from './own-tls-channel.ts';
 
 /**
- * Gives the credentials for a channel of grpc-js to the users' port of another server. `callee` is
- * asked at each connection, for a new server may have taken the address.
+ * Returns grpc-js credentials for a channel to another server's client port. `callee` is evaluated
+ * for each connection, because a new server may have taken over the address.
  */
 export function serverChannel(callee: () => Callee, tls: ServerTls | null): ChannelCredentials {
   if (tls === null) return ChannelCredentials.createInsecure();
-  // The TLS of grpc-js itself keeps the files that it began with, and never falls back.
+  // grpc-js's own TLS never reloads certificates, and never falls back to plaintext.
   return new OwnTlsChannel((tcp) => secured(tcp, callee(), tls));
 }

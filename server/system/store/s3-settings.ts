@@ -15,18 +15,18 @@ const ENCRYPTIONS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const;
 
 export interface S3Settings {
   readonly client: S3ClientConfig;
-  /** These headers go with each object that is written. */
+  /** The server-side encryption options for each object that is written. */
   readonly put: Pick<PutObjectCommandInput, 'ServerSideEncryption' | 'SSEKMSKeyId'>;
 }
 
 /**
- * Reads the settings that Amazon's client for JavaScript does not find by itself, from the
- * environment and then from the profile. Throws `bad_store`.
+ * Reads the S3 settings that the AWS SDK doesn't pick up by itself, from the environment and then
+ * the AWS profile. Throws `bad_store`.
  */
 export async function s3Settings(): Promise<S3Settings> {
   const { env } = process;
   const isOtherStore = Boolean(env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL);
-  // Stores other than Amazon's seldom have regions, or a host name for each bucket.
+  // Stores other than Amazon's seldom have regions, or a host name per bucket.
   const region =
     env.AWS_REGION ||
     env.AWS_DEFAULT_REGION ||
@@ -42,7 +42,7 @@ export async function s3Settings(): Promise<S3Settings> {
     client: {
       ...(region !== undefined && { region }),
       forcePathStyle: style === 'auto' ? isOtherStore : style === 'path',
-      // Many of them don't know the newer checksums either. A cut's manifest has its own.
+      // Many of them don't support the newer checksums either. A backup's manifest has its own.
       requestChecksumCalculation: isOtherStore ? 'WHEN_REQUIRED' : 'WHEN_SUPPORTED',
       maxAttempts: TRIES,
       requestHandler: {
@@ -55,11 +55,14 @@ export async function s3Settings(): Promise<S3Settings> {
   };
 }
 
-/** Given options instead of agents, the client would drop the CA and the proxy for large uploads. */
+/**
+ * Returns HTTP agents for a custom CA or proxy, or none if neither is set. Given options instead of
+ * agents, the SDK would drop both for large uploads.
+ */
 function agentsOf(caFile?: string): { httpAgent?: HttpAgent; httpsAgent?: HttpsAgent } {
   const ca = caFile === undefined ? undefined : [...getCACertificates(), readCas(caFile)];
   try {
-    // The client's own timeouts don't close the connection to a proxy that never answers.
+    // The SDK's own timeouts don't close the connection to a proxy that never answers.
     const options = { keepAlive: true, proxyEnv: proxyEnv(), timeout: SILENCE_MS_MAX };
     if (ca === undefined && options.proxyEnv === undefined) return {};
     return { httpAgent: new HttpAgent(options), httpsAgent: new HttpsAgent({ ...options, ca }) };

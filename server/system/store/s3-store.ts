@@ -14,22 +14,25 @@ import type { S3Settings } from './s3-settings.ts';
 import { type SharedStore, storeFailed, tooLarge } from './store.ts';
 
 /**
- * The client's own tries end with an answer's headers, and are over within seconds. A restore that
- * fails begins anew, so a whole download is repeated after each of these pauses, unless the settings allow
- * a single attempt.
+ * Backoff between retries of a whole download, unless the settings allow only one attempt. The
+ * SDK's own retries stop at the response headers and last only seconds, and a failed restore must
+ * start over.
  */
 const DOWNLOAD_PAUSES_MS = [100, 1_000, 5_000, 25_000];
 const PRECONDITION_FAILED = 412;
 const ADVICE =
   'check that the bucket exists, and that AWS_ENDPOINT_URL, AWS_REGION and the credentials are right';
-/** Other settings are to blame for these errors. */
+/**
+ * Advice for the S3 errors that have a more specific cause than the bucket, endpoint or
+ * credentials.
+ */
 const ADVICE_BY_ERROR: Readonly<Record<string, string>> = {
   InvalidObjectState: 'a lifecycle rule has archived it: restore the object in the bucket first',
   SecondLevelDomainForbidden: 'set AWS_S3_ADDRESSING_STYLE=virtual',
   AccessDenied: `${ADVICE}. If its policy demands encryption, set AWS_S3_SSE`,
 };
 
-/** Keeps files in a bucket. */
+/** A file store under a prefix in an S3 bucket. */
 export class S3Store implements SharedStore {
   readonly name: string;
   readonly #bucket: string;
@@ -51,7 +54,7 @@ export class S3Store implements SharedStore {
 
   async list(folder = ''): Promise<string[]> {
     const keys = await this.#keys(folder, {});
-    // Consoles make an empty object of a folder's name.
+    // Web consoles create an empty object for each folder.
     return keys.filter((key) => !key.endsWith('/')).map((key) => key.slice(this.#prefix.length));
   }
 
@@ -76,7 +79,7 @@ export class S3Store implements SharedStore {
         const isRefused = statusOf(error) >= 300 && statusOf(error) < 500;
         if (pauseMs === undefined || isRefused || signal.aborted)
           throw failed(`${path} can't be read from ${this.name}`, error);
-        // After an abort the next try fails at once.
+        // After an abort the next attempt fails at once.
         await sleep(pauseMs, null, { signal }).catch(() => {});
       }
     }
@@ -104,7 +107,10 @@ export class S3Store implements SharedStore {
     this.#client.destroy();
   }
 
-  /** Reads a listing to its end. Any page may be short, or even empty. */
+  /**
+   * Lists all keys under a folder, following continuation tokens. Any page may be short, or even
+   * empty.
+   */
   async #keys(folder: string, grouping: { Delimiter?: '/' }): Promise<string[]> {
     const asked = { Bucket: this.#bucket, Prefix: this.#prefixOf(folder), ...grouping };
     const keys = new Set<string>();
@@ -128,9 +134,9 @@ export class S3Store implements SharedStore {
     }
   }
 
-  /** Gives false if the condition is not met. */
+  /** Uploads an object. Returns false if `IfNoneMatch` is set and the object already exists. */
   async #put(path: string, Body: Uint8Array, condition: { IfNoneMatch?: '*' }): Promise<boolean> {
-    // The store refuses what does not arrive as it was sent. Buckets with object lock insist on that.
+    // The store then refuses a corrupted upload. Buckets with object lock require this header.
     const ContentMD5 = hash('md5', Body, 'base64');
     try {
       const put = { ...this.#objectAt(path), ...this.#putHeaders, ...condition, Body, ContentMD5 };
@@ -152,7 +158,7 @@ export class S3Store implements SharedStore {
   }
 }
 
-/** Gives null, and ends the download, if there are more bytes. */
+/** Reads a whole body. Returns null, and aborts the download, if it exceeds `bytesMax`. */
 async function readUpTo(body: Readable, bytesMax: number): Promise<Buffer | null> {
   const chunks: Buffer[] = [];
   let length = 0;
@@ -164,7 +170,7 @@ async function readUpTo(body: Readable, bytesMax: number): Promise<Buffer | null
   return Buffer.concat(chunks);
 }
 
-/** Gives 0 if the store has not answered with an error. */
+/** Returns the HTTP status of an S3 error response, or 0 for any other error. */
 function statusOf(error: unknown): number {
   return error instanceof S3ServiceException ? (error.$metadata.httpStatusCode ?? 0) : 0;
 }

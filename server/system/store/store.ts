@@ -1,31 +1,40 @@
 import { EvenkeelError } from '../../core/error.ts';
 
 /**
- * The place of a backup. Only erasures replace files, so whoever makes backups needs no right to
- * change or delete one. Paths have `/` between their parts. Failures are `store_failed`.
+ * Where a backup's files are stored, such as a folder or a bucket. Only erasures of transfer notes
+ * replace files, so a backup job needs no permission to modify or delete. Paths are separated by
+ * `/`. Failures throw `store_failed`.
  */
 export interface Store {
-  /** People know the place by this name. */
+  /** The location as shown in messages, such as s3://bucket/prefix. */
   readonly name: string;
-  /** Lists the paths of all files, or of all below a folder. A place that is not there has none. */
+  /**
+   * Lists the paths of all files, or of all below `folder`. Empty if the location doesn't exist.
+   */
   list(folder?: string): Promise<string[]>;
-  /** Gives the names of all files and folders right within a folder. The place itself is ''. */
+  /** Lists the names of the files and folders directly in `folder`, which is '' for the root. */
   names(folder: string): Promise<string[]>;
-  /** Gives null if there is no such file. Throws `backup_changed` instead of reading beyond `bytesMax`. */
+  /**
+   * Reads a file, or returns null if it doesn't exist. Throws `backup_changed` if it exceeds
+   * `bytesMax`.
+   */
   get(path: string, bytesMax?: number): Promise<Buffer | null>;
-  /** The file is durable when this resolves, and nobody ever sees a part of it. */
+  /** Writes a file atomically. It is durable when this resolves. */
   put(path: string, bytes: Uint8Array): Promise<void>;
   close(): void;
 }
 
-/** Reading a cut takes no more than this. */
+/** Read-only access to a backup's files, by path. */
 export type Files = Pick<Store, 'get'>;
 
-/** A place that several writers share, and that others read meanwhile. Backups need none of this. */
+/** A file store with the extra operations that concurrent writers need. Backups don't use them. */
 export interface SharedStore extends Store {
-  /** Does as `put` if there is no such file, and else gives false. Of two at once only one wins. */
+  /**
+   * Creates a file atomically, or returns false if it exists. Of two concurrent calls only one
+   * succeeds.
+   */
   create(path: string, bytes: Uint8Array): Promise<boolean>;
-  /** A file that is not there is no failure. */
+  /** Deletes a file. Succeeds if it doesn't exist. */
   remove(path: string): Promise<void>;
 }
 

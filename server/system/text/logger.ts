@@ -2,12 +2,15 @@ import pino from 'pino';
 import type { LogLine } from '../../core/log-line.ts';
 import { shortText } from './plain-text.ts';
 
-/** Texts may quote callers, so each is cut to this length. JSON escapes what is no plain text. */
+/**
+ * Maximum length of a logged string, which may quote a caller's input. JSON escaping handles
+ * control characters.
+ */
 const TEXT_CHARS_MAX = 8_192;
 
 /**
- * Writes JSON lines to stderr, each with the server's name. They are written at once, so that the
- * last lines before an exit are not lost.
+ * Creates a logger that writes JSON lines to stderr, each with the server's name. Writes are
+ * synchronous, so that the last lines before an exit are not lost.
  */
 export function createLogger(server: string): LogLine {
   const logger = pino(

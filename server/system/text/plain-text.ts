@@ -1,20 +1,22 @@
-/** A text that was cut ends with this sign. */
+/** The suffix of a truncated text. */
 const CUT = '…';
-/** These are control characters, and characters that some programs take for the end of a line. */
+/** Control characters, and the Unicode separators that some programs treat as line ends. */
 const CONTROL = /[\p{Cc}\u2028\u2029]/gu;
 
 /**
- * Gives valid Unicode of at most `charsMax` UTF-16 units. Texts of others may have any length, and
- * end within a character.
+ * Truncates untrusted text to at most `charsMax` UTF-16 code units, and replaces lone surrogates.
  */
 export function shortText(text: string, charsMax: number): string {
   if (text.length <= charsMax) return text.toWellFormed();
   const start = text.slice(0, charsMax - CUT.length);
-  // If the cut divides a surrogate pair, its first half is removed as well.
+  // If the truncation splits a surrogate pair, remove its first half too.
   return `${start.replace(/[\ud800-\udbff]$/, '').toWellFormed()}${CUT}`;
 }
 
-/** Gives one line that terminals and log readers take for nothing but text. */
+/**
+ * Truncates untrusted text and replaces its control characters, so that it is safe as one line in a
+ * terminal or log.
+ */
 export function shortLine(text: string, charsMax: number): string {
   return shortText(text, charsMax).replace(CONTROL, '\ufffd');
 }

@@ -3,7 +3,10 @@ import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node
 import { parseJson } from '../../core/json-text.ts';
 
 const MIB = 2 ** 20;
-/** The largest files that make sense, with 4,096 terms or ledgers, take 1.5 MiB as UTF-16. */
+/**
+ * Default size limit of a text file. The largest sensible ones, with 4,096 product terms or
+ * ledgers, take 1.5 MiB as UTF-16.
+ */
 const TEXT_BYTES_MAX = 4 * MIB;
 const PIECE_BYTES = 65_536;
 const LINE_FEED = 0x0a;
@@ -12,14 +15,17 @@ const UTF8_MARK = Buffer.of(0xef, 0xbb, 0xbf);
 const UTF16_MARK = Buffer.of(0xff, 0xfe);
 const UTF16_SWAPPED_MARK = Buffer.of(0xfe, 0xff);
 
-/** Reads a JSON file that a person has written. Throws as `readTextFile` and `parseJson` do. */
+/**
+ * Reads a hand-written JSON file. Throws if it is unreadable, too large, in an unsupported encoding
+ * or invalid.
+ */
 export function readJsonFile(path: string): unknown {
   return parseJson(readTextFile(path));
 }
 
 /**
- * Reads a text file as people keep it, whatever program has saved it. Throws if it can't be read,
- * is too large, or is in another encoding: letters must never be guessed.
+ * Reads a text file in UTF-8, or in UTF-16 with a byte-order mark, and normalizes its line ends.
+ * Throws if it is unreadable, too large or in another encoding, which is never guessed.
  */
 export function readTextFile(path: string, bytesMax: number = TEXT_BYTES_MAX): string {
   const bytes = plainText(readSmallFile(path, bytesMax));
@@ -28,7 +34,10 @@ export function readTextFile(path: string, bytesMax: number = TEXT_BYTES_MAX): s
   throw new Error(`${path}: line ${line} is not UTF-8 text: save it as UTF-8`);
 }
 
-/** Throws RangeError above the limit. A pipe or a device has no size, and is read up to there. */
+/**
+ * Reads a whole file, and throws RangeError if it exceeds `bytesMax`. The limit also holds for
+ * pipes and devices, which report no size.
+ */
 export function readSmallFile(path: string, bytesMax: number = TEXT_BYTES_MAX): Buffer {
   const file = openSync(path, 'r');
   try {
@@ -47,7 +56,10 @@ export function readSmallFile(path: string, bytesMax: number = TEXT_BYTES_MAX): 
   }
 }
 
-/** Does as `readSmallFile` without blocking, for files that a running server reads again. */
+/**
+ * Reads a whole file without blocking, for files that a running server reloads. Throws RangeError
+ * above 4 MiB.
+ */
 export async function loadSmallFile(path: string): Promise<Buffer> {
   const bytes = Buffer.concat(await createReadStream(path, { end: TEXT_BYTES_MAX }).toArray());
   if (bytes.length > TEXT_BYTES_MAX) throw tooLarge(TEXT_BYTES_MAX);
@@ -59,9 +71,8 @@ function tooLarge(bytesMax: number): RangeError {
 }
 
 /**
- * Gives the text as UTF-8 without a byte-order mark, where a line feed alone ends each line.
- * Notepad and spreadsheets write the mark, and PowerShell writes UTF-16. Windows ends lines with
- * two characters, and old Mac programs with a carriage return.
+ * Converts text to UTF-8 without a byte-order mark, and with LF line ends. Notepad and spreadsheets
+ * write the mark, PowerShell writes UTF-16, Windows uses CRLF, and old Mac programs use CR.
  */
 export function plainText(bytes: Buffer): Buffer {
   const text = withoutMark(bytes);
@@ -80,7 +91,7 @@ export function plainText(bytes: Buffer): Buffer {
   return plain.subarray(0, length);
 }
 
-/** Gives the number of the first line that is not valid UTF-8, or null if there is none. */
+/** Returns the number, from 1, of the first line that is not valid UTF-8, or null if all are. */
 export function firstLineNotUtf8(bytes: Buffer): number | null {
   if (isUtf8(bytes)) return null;
   // A line feed is never part of a longer UTF-8 sequence, so each line can be checked by itself.
@@ -100,7 +111,7 @@ function withoutMark(bytes: Buffer): Buffer {
   if (startsWith(UTF8_MARK)) return bytes.subarray(UTF8_MARK.length);
   const isSwapped = startsWith(UTF16_SWAPPED_MARK);
   if (!isSwapped && !startsWith(UTF16_MARK)) return bytes;
-  // Both ways leave out half a character at the end.
+  // For both byte orders, drop an odd byte at the end.
   const units = Buffer.from(bytes.subarray(UTF16_MARK.length, bytes.length & ~1));
   return Buffer.from((isSwapped ? units.swap16() : units).toString('utf16le'));
 }

@@ -2,10 +2,15 @@ import type { X509Certificate } from 'node:crypto';
 import { type Chain, quoted, timeProblem, Use } from './certificate.ts';
 import { objectId, sequence } from './der.ts';
 
-/** OpenSSL ends a chain at a certificate with this mark, even if that is no root. */
+/**
+ * OpenSSL trust settings that are appended to a CA certificate, so that a chain may end there even
+ * if it is not a root.
+ */
 const TRUSTED = sequence(sequence(objectId(Use.server), objectId(Use.client)));
 
-/** These are the CAs of one file. Each is trusted by itself, be it a root or an intermediate. */
+/**
+ * The trusted CAs from one file. Each is a trust anchor, whether it is a root or an intermediate.
+ */
 export class Authorities {
   readonly #certificates: readonly X509Certificate[];
 
@@ -13,7 +18,7 @@ export class Authorities {
     this.#certificates = certificates;
   }
 
-  /** Gives the option `ca` of node:tls. */
+  /** The CAs as the `ca` option of node:tls. */
   get pems(): string[] {
     return this.#certificates.map(({ raw }) => {
       const lines = Buffer.concat([raw, TRUSTED])
@@ -28,15 +33,15 @@ export class Authorities {
   }
 
   /**
-   * Follows signatures from the first certificate to one of these CAs, and gives all on the way, or
-   * null. A CA may have been renewed with its key, so one that is valid at `nowMs` is preferred.
+   * Returns the certification path from the chain's first certificate to one of these CAs, or null.
+   * A CA may have been renewed with the same key, so one that is valid at `nowMs` is preferred.
    *
-   * This never replaces OpenSSL's check in a handshake. That knows the CAs of servers and of clients
-   * as one list, and tells only the last of its objections.
+   * This adds to OpenSSL's check in the handshake, and never replaces it. OpenSSL has the CAs for
+   * servers and clients in one list, and reports only its last error.
    */
   pathOf([first, ...others]: Chain, nowMs: number): Chain | null {
-    // The search goes down from the CAs. A stranger's own keys are never used, for it may have
-    // chosen them to be slow.
+    // Search downwards from the CAs. Keys from an untrusted chain are never used, because an
+    // attacker may have chosen them to be slow.
     let paths = this.#certificates.map((ca): Chain => [ca]);
     let left = [first, ...others];
     while (paths.length > 0) {
@@ -54,7 +59,10 @@ export class Authorities {
   }
 }
 
-/** Continues "the certificate" for one that has no path to the CAs of `file`. */
+/**
+ * Returns the message for a certificate that no CA in `file` has signed. It continues "the
+ * certificate …".
+ */
 export function strangerProblem({ issuer }: X509Certificate, file: string): string {
   return `is not signed by a CA in ${file} (it names ${quoted(issuer)} as its issuer): use one that is, followed by its chain, or add its CA there`;
 }

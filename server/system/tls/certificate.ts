@@ -5,7 +5,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { shortLine } from '../text/plain-text.ts';
 import { COMMON_NAME_CHARS_MAX } from './limits.ts';
 
-/** A certificate comes first, and behind it those that lead to its CA. */
+/** A certificate, followed by those that lead to its CA. */
 export type Chain = readonly [X509Certificate, ...X509Certificate[]];
 
 export interface Pair {
@@ -13,7 +13,7 @@ export interface Pair {
   readonly key: KeyObject;
 }
 
-/** These are the extended key usages serverAuth and clientAuth. */
+/** The OIDs of the extended key usages serverAuth and clientAuth. */
 export const Use = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
 export type Use = (typeof Use)[keyof typeof Use];
 
@@ -23,12 +23,15 @@ export function badCertificate(text: string, cause?: unknown): EvenkeelError {
   return new EvenkeelError('bad_certificate', `bad_certificate: ${text}`, { cause });
 }
 
-/** A certificate that names no uses is good for all. */
+/** Whether the certificate allows this extended key usage. One that lists none allows all. */
 export function isFor(certificate: X509Certificate, use: Use): boolean {
   return (certificate.keyUsage as string[] | undefined)?.includes(use) ?? true;
 }
 
-/** Only subject alternative names count, and no wildcard among them. */
+/**
+ * Whether the certificate has this DNS name or IP address as a subject alternative name. Wildcards
+ * and the common name don't count.
+ */
 export function bears(certificate: X509Certificate, name: string): boolean {
   if (!isCertName(name)) return false;
   if (isIP(name) !== 0) return certificate.checkIP(name) !== undefined;
@@ -40,7 +43,7 @@ export function commonNamesOf(certificate: X509Certificate): string[] {
   return [subject?.CN ?? []].flat();
 }
 
-/** Gives a name out of a certificate for a message. Whoever made it has chosen the text. */
+/** Quotes, truncates and sanitizes a name from an untrusted certificate, for use in a message. */
 export function quoted(name: string | undefined): string {
   return `"${shortLine((name ?? '').replaceAll('\n', ', '), QUOTE_CHARS_MAX)}"`;
 }
@@ -49,9 +52,12 @@ export function timeText(ms: number): string {
   return Number.isFinite(ms) ? new Date(ms).toISOString().replace(/\.\d+/, '') : 'no valid time';
 }
 
-// Each problem below is null, or continues a sentence that begins with "the certificate".
+// Each function named `…Problem` below returns null, or text that continues "the certificate …".
 
-/** Says why this is not the certificate of the server with that `certName`, whoever signed it. */
+/**
+ * Returns why the certificate can't be that of the server `certName`, or null. It checks the name
+ * and key usages, not the signature.
+ */
 export function serverProblem(certificate: X509Certificate, certName: string): string | null {
   if (!bears(certificate, certName)) {
     const { subjectAltName } = certificate;
@@ -62,7 +68,7 @@ export function serverProblem(certificate: X509Certificate, certName: string): s
   return 'is not for servers: issue one with both extended key usages, serverAuth and clientAuth';
 }
 
-/** Says why a client can't be known by this common name. */
+/** Returns why a common name can't identify a client, or null if it can. */
 export function commonNameProblem(name: string): string | null {
   if (name.includes('*')) return 'has a wildcard as its common name: issue one for a single name';
   const isPlain = name !== '' && name === name.trim() && !/[\p{C}\u2028\u2029]/u.test(name);
@@ -70,7 +76,10 @@ export function commonNameProblem(name: string): string | null {
   return `needs a common name of 1 to ${COMMON_NAME_CHARS_MAX} printable characters, without spaces at its ends`;
 }
 
-/** Says which certificate of a chain is not valid at this time. */
+/**
+ * Returns which certificate of the chain is expired or not yet valid at `nowMs`, or null if all are
+ * valid.
+ */
 export function timeProblem(chain: readonly X509Certificate[], nowMs: number): string | null {
   for (const [i, { subject, validFromDate, validToDate }] of chain.entries()) {
     const which = i === 0 ? '' : `depends on the CA ${quoted(subject)}, which `;
@@ -84,7 +93,7 @@ export function timeProblem(chain: readonly X509Certificate[], nowMs: number): s
   return null;
 }
 
-/** A chain ends with the first of its certificates that does. */
+/** Returns the earliest expiry among the chain's certificates, in ms since 1970. */
 export function endOf(chain: readonly X509Certificate[]): number {
   return Math.min(...chain.map(({ validToDate }) => validToDate.getTime()));
 }

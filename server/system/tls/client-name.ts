@@ -2,12 +2,15 @@ import type { X509Certificate } from 'node:crypto';
 import { NAME_CHARS_MAX } from '../../core/limits.ts';
 import { commonNameProblem, commonNamesOf } from './certificate.ts';
 
-/** A problem continues a sentence that begins with "the certificate". */
+/**
+ * The caller name in a client certificate, or why it has none, as text that continues "the
+ * certificate …".
+ */
 export type ClientName = { readonly name: string } | { readonly problem: string };
 
 /**
- * Gives the name by which grants know a client. Each field that a name can come from has a prefix
- * of its own, so that no text in one field can give the name that another certificate has by another.
+ * Derives the caller name that grants refer to from a client certificate. Each source field has its
+ * own prefix (`cert:`, `dn:`, `uri:`, `dns:`), so that names from different fields can't collide.
  */
 export function clientNameOf(certificate: X509Certificate): ClientName {
   const commonNames = commonNamesOf(certificate);
@@ -16,7 +19,7 @@ export function clientNameOf(certificate: X509Certificate): ClientName {
     return problem === null ? { name: `cert:${commonNames[0]}` } : { problem };
   }
   if (commonNames.length > 1) {
-    // Node gives a line for each part, escaped as in RFC 4514, which writes the last part first.
+    // Node returns one escaped line per part of the subject. RFC 4514 writes them in reverse order.
     const lines = (certificate.subject as string | undefined)?.split('\n') ?? [];
     return checked('dn', lines.toReversed().join(','), 'subject');
   }
@@ -28,7 +31,10 @@ export function clientNameOf(certificate: X509Certificate): ClientName {
   return { problem: 'has no common name, URI or DNS name: issue one with one of them' };
 }
 
-/** Node puts a value into quotes and escapes it if it holds a comma, a quote or an odd character. */
+/**
+ * Returns the subject alternative names of one kind, such as 'DNS:'. Splitting at commas is safe,
+ * because Node quotes and escapes values that contain one.
+ */
 function altNames({ subjectAltName }: X509Certificate, kind: string): string[] {
   const all = subjectAltName?.split(', ') ?? [];
   return all.filter((one) => one.startsWith(kind)).map((one) => one.slice(kind.length));

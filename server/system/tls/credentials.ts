@@ -4,7 +4,7 @@ import { Authorities, strangerProblem } from './authorities.ts';
 import { badCertificate, type Chain, type Pair, quoted, serverProblem } from './certificate.ts';
 import { pemOf, readCertificates } from './pem.ts';
 
-/** These are the fields `tls.*` of the configuration. */
+/** The `tls.*` fields of the configuration. */
 export interface TlsSettings {
   readonly certFile: string;
   readonly keyFile: string;
@@ -18,21 +18,24 @@ export interface Trust {
   readonly clients: Authorities;
 }
 
-/** A server shows this of itself, and believes this of others, until its files change. */
+/**
+ * A server's certificate, key and trusted CAs, as loaded from its files. Replaced as a whole when
+ * they change.
+ */
 export interface Credentials {
   readonly pair: Pair;
-  /** The path leads from this server's certificate to its CA. */
+  /** The certification path from this server's certificate to its CA. */
   readonly path: Chain;
   readonly trust: Trust;
-  /** Each port makes its context of these options. */
+  /** The TLS context options for the client port and the peer port. */
   readonly options: Readonly<Record<Port, SecureContextOptions>>;
-  /** Connections to other servers use this. */
+  /** The TLS context for outgoing connections to other servers. */
   readonly context: SecureContext;
 }
 
 export type Port = 'users' | 'peers';
 
-/** Throws `bad_certificate`. */
+/** Reads the trusted CAs for servers and for clients. Throws `bad_certificate`. */
 export async function readTrust({ caFile, clientCaFile }: TlsSettings): Promise<Trust> {
   const servers = await readAuthorities(caFile);
   const clients = clientCaFile === undefined ? servers : await readAuthorities(clientCaFile);
@@ -48,7 +51,10 @@ async function readAuthorities(file: string): Promise<Authorities> {
   );
 }
 
-/** Throws `bad_certificate` unless the pair names this server and leads to the servers' CA. */
+/**
+ * Builds a server's TLS credentials. Throws `bad_certificate` unless the certificate has the
+ * server's name and is signed by a CA for servers.
+ */
 export function credentialsOf(
   pair: Pair,
   trust: Trust,
@@ -63,7 +69,8 @@ export function credentialsOf(
     ...pemOf(pair),
     ca: trust.servers.pems,
     minVersion: 'TLSv1.3',
-    // A resumed session shows no certificate, so it would let in a client whose own has expired.
+    // A resumed session presents no certificate, so it would let in a client whose certificate has
+    // expired.
     secureOptions: constants.SSL_OP_NO_TICKET,
   } as const;
   const users = { ...peers, ca: [...new Set([...peers.ca, ...trust.clients.pems])] };

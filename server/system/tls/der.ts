@@ -1,4 +1,4 @@
-// This is as much of ASN.1's Distinguished Encoding Rules (X.690) as issuing a certificate needs.
+// The subset of ASN.1's Distinguished Encoding Rules (X.690) that issuing a certificate needs.
 
 export const Tag = {
   boolean: 0x01,
@@ -12,9 +12,12 @@ export const Tag = {
   generalizedTime: 0x18,
   sequence: 0x30,
   set: 0x31,
-  /** The number of a field is added to this if its tag replaces that of a plain value. */
+  /**
+   * Base of an implicit context-specific tag, which replaces a primitive value's own. Add the
+   * field's number.
+   */
   implicit: 0x80,
-  /** The number of a field is added to this if it wraps a value. */
+  /** Base of an explicit context-specific tag, which wraps a value. Add the field's number. */
   explicit: 0xa0,
 } as const;
 
@@ -37,7 +40,10 @@ export function objectId(dotted: string): Buffer {
   return element(Tag.objectId, Buffer.from(bytes));
 }
 
-/** RFC 5280 wants two digits for the year until 2049, and four from then on. */
+/**
+ * Encodes a time in DER as RFC 5280 requires: with a 2-digit year until 2049, and a 4-digit year
+ * afterwards.
+ */
 export function time(ms: number): Buffer {
   const date = new Date(ms);
   const text = date.toISOString().replace(/[-:T]|\.\d+/g, '');
@@ -51,7 +57,10 @@ export function contentOf(encoded: Buffer): Buffer {
   return encoded.subarray(start, end);
 }
 
-/** Gives the elements within one. It is meant for bytes that OpenSSL has read without complaint. */
+/**
+ * Splits a constructed DER element into its children. It validates nothing, so use it only on bytes
+ * that OpenSSL has parsed.
+ */
 export function childrenOf(encoded: Buffer): Buffer[] {
   const children: Buffer[] = [];
   for (let rest = contentOf(encoded); rest.length > 0; ) {

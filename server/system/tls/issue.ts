@@ -13,7 +13,7 @@ import { COMMON_NAME_CHARS_MAX, DAY_MS } from './limits.ts';
 
 export const CA_DAYS = 3_653;
 export const LEAF_DAYS = 365;
-/** A new certificate is valid from this long ago, because clocks differ. */
+/** How far a new certificate's validity is backdated, to allow for clock skew. */
 const BACKDATE_MS = 5 * 60_000;
 
 export interface Validity {
@@ -21,12 +21,12 @@ export interface Validity {
   readonly untilMs: number;
 }
 
-/** A certificate says this of its holder. */
+/** The names and permitted uses of a certificate to be issued. */
 export interface Subject {
   readonly commonNames: readonly string[];
-  /** These DNS names and IP addresses become subject alternative names. */
+  /** DNS names and IP addresses, which become subject alternative names. */
   readonly hosts: readonly string[];
-  /** So do these. */
+  /** URIs, which become subject alternative names. */
   readonly uris?: readonly string[];
   readonly uses: 'ca' | readonly Use[];
 }
@@ -39,7 +39,10 @@ export function issueCa(name: string, validity = validFor(CA_DAYS)): Pair {
   return issue({ commonNames: [name], hosts: [], uses: 'ca' }, null, validity);
 }
 
-/** `hosts` are the server's `certName`, and the names and addresses that clients reach it by. */
+/**
+ * Issues a server certificate and key. `hosts` are the server's `certName`, and then the names and
+ * addresses that clients dial.
+ */
 export function issueServer(
   ca: Pair,
   hosts: readonly [string, ...string[]],
@@ -76,8 +79,8 @@ const SIGNATURES: Readonly<Record<string, { algorithm: Buffer; digest: string | 
 };
 
 /**
- * Makes a key and its certificate (RFC 5280), which signs itself if there is no `ca`. The key is of
- * the curve P-256, which the gRPC of every language takes.
+ * Generates a key and its X.509 certificate (RFC 5280), self-signed if `ca` is null. The key is on
+ * the curve P-256, which gRPC supports in every language.
  */
 export function issue(subject: Subject, ca: Pair | null, validity: Validity): Pair {
   const { publicKey, privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -125,7 +128,10 @@ function keyIdOf(publicKey: KeyObject): Buffer {
   return hash('sha256', encoded, 'buffer').subarray(0, 20);
 }
 
-/** A certificate must name its CA with the very bytes that the CA has for itself. */
+/**
+ * Returns a CA's encoded subject name and key id. An issued certificate must repeat them byte for
+ * byte.
+ */
 function issuerOf(ca: X509Certificate): { name: Buffer; keyId: Buffer } {
   const fields = childrenOf(childrenOf(ca.raw)[0]!);
   const [_version, _serial, _algorithm, _issuer, _validity, name] = fields;
@@ -168,7 +174,7 @@ function altName(host: string): Buffer {
 
 function addressBytes(address: string): Buffer {
   if (isIPv4(address)) return Buffer.from(address.split('.').map(Number));
-  // A URL writes any IPv6 address in hex groups alone.
+  // URL parsing normalizes an IPv6 address to hex groups only.
   const [head, tail = ''] = new URL(`http://[${address}]`).hostname
     .slice(1, -1)
     .split('::')

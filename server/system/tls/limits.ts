@@ -1,12 +1,15 @@
 export const DAY_MS = 86_400_000;
 
-/** A server reads its certificate files this often. */
+/** Interval at which a server rereads its certificate files. */
 export const RELOAD_MS = 5_000;
-/** The log and `status` tell of a certificate's end from this long before, at most. */
+/** Longest time before a certificate's expiry at which the server's log and `status` warn of it. */
 export const EXPIRY_NOTICE_MS = 30 * DAY_MS;
-/** The alarm that pages sounds from this long before, at most. */
+/** Longest time before a certificate's expiry at which the critical alert fires. */
 export const EXPIRY_ALARM_MS = DAY_MS;
-/** Further certificates of a chain are not looked at, for each may cost checks of signatures. */
+/**
+ * Maximum number of certificates that are read from a presented chain, because each may cost
+ * signature checks.
+ */
 export const CHAIN_LENGTH_MAX = 6;
-/** RFC 5280 allows a common name this many characters. */
+/** Maximum length of a common name, from RFC 5280. */
 export const COMMON_NAME_CHARS_MAX = 64;

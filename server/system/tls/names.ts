@@ -5,7 +5,9 @@ export function certNameOf(server: number): string {
   return `server-${server}`;
 }
 
-/** Names the files of one holder as `evenkeel cert` does. */
+/**
+ * Returns the paths that `evenkeel cert` uses for one holder's certificate and key, and for the CA.
+ */
 export function tlsFilesIn(folder: string, name: string): PairFiles & { readonly caFile: string } {
   return {
     certFile: join(folder, `${name}.crt`),

@@ -34,7 +34,7 @@ export async function readPair(certFile: string, keyFile: string): Promise<Pair>
   );
 }
 
-/** Gives the texts of a pair's two files, by the names that node:tls has for them. */
+/** Returns a certificate chain and its key in PEM, as the `cert` and `key` options of node:tls. */
 export function pemOf({ chain, key }: Pair): { cert: string; key: string } {
   return { cert: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }) };
 }
@@ -44,7 +44,10 @@ export interface PairFiles {
   readonly keyFile: string;
 }
 
-/** No file is replaced before both are written whole. Only the owner may read the key. */
+/**
+ * Writes a certificate and its key, replacing neither file before both are complete. Only the owner
+ * may read the key.
+ */
 export function writePair(pair: Pair, { certFile, keyFile }: PairFiles): void {
   const { cert, key } = pemOf(pair);
   const draftOf = (file: string) => `${file}.${process.pid}.new`;

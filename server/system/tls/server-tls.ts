@@ -13,24 +13,24 @@ import { DAY_MS, RELOAD_MS } from './limits.ts';
 import { readPair } from './pem.ts';
 
 export interface ServerTlsOptions extends TlsSettings {
-  /** This server's certificate must bear this name. */
+  /** The subject alternative name that this server's certificate must have. */
   readonly certName: string;
   readonly log: LogLine;
 }
 
-/** `status` and the metrics tell this of the certificate in use. */
+/** The certificate in use, as `status` and the metrics report it. */
 export interface TlsState {
   readonly plaintext: TlsSettings['plaintext'];
   readonly serialNumber: string;
-  /** The certificate ends at this time, or one on the way to its CA does. */
+  /** The earliest expiry among the certificate and its CAs. */
   readonly expiresAtMs: number;
-  /** The times of the certificate, and then of each CA on its path. */
+  /** The validity periods of the certificate, and then of each CA on its path. */
   readonly chain: readonly Validity[];
-  /** Says what is wrong with the files as they are now. It is empty if nothing is. */
+  /** Why the current certificate files can't be used, or '' if they can. */
   readonly filesProblem: string;
 }
 
-/** Keeps a server's credentials, and replaces them when its files hold good new ones. */
+/** Holds a server's TLS credentials, and hot-reloads them when its files contain valid new ones. */
 export class ServerTls {
   readonly #options: ServerTlsOptions;
   readonly #listeners = new Set<() => void>();
@@ -40,8 +40,9 @@ export class ServerTls {
   #timer: NodeJS.Timeout | undefined;
 
   /**
-   * Throws `bad_certificate`. A certificate whose only fault is its time lets the server start. It
-   * is refused by all others, says why, and joins them as soon as there are new files.
+   * Loads the credentials, or throws `bad_certificate`. A certificate that is only expired or not
+   * yet valid lets the server start: it logs why its peers refuse it, and joins them once the files
+   * are replaced.
    */
   static async open(options: ServerTlsOptions): Promise<ServerTls> {
     const trust = await readTrust(options);
@@ -56,7 +57,10 @@ export class ServerTls {
     this.#credentials = credentials;
   }
 
-  /** The result is another object only when something has changed. */
+  /**
+   * The current credentials. The object changes only when they do, so it can be compared by
+   * identity.
+   */
   get credentials(): Credentials {
     return this.#credentials;
   }
@@ -79,13 +83,15 @@ export class ServerTls {
     };
   }
 
-  /** Calls `listener` after each change of the credentials, until the result is called. */
+  /**
+   * Calls `listener` after each change of the credentials. Returns a function that unsubscribes it.
+   */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Reloads regularly until `close`. Reads of a disk that hangs don't pile up. */
+  /** Reloads the files periodically until `close`. Reads from a hanging disk don't pile up. */
   watch(): void {
     const look = () => void this.reload().then(() => this.#timer?.refresh());
     this.#timer = setTimeout(look, RELOAD_MS).unref();
@@ -96,7 +102,10 @@ export class ServerTls {
     this.#timer = undefined;
   }
 
-  /** Takes what is good of the files. What is wrong with them goes to the log, once. */
+  /**
+   * Rereads the files, and adopts what is valid in them. It logs each problem once, and doesn't
+   * reject for bad files.
+   */
   async reload(): Promise<void> {
     let problem = '';
     try {
@@ -120,7 +129,7 @@ export class ServerTls {
       if (problem !== null) throw badCertificate(`${certFile}: the certificate ${problem}`);
       this.#use(next);
     } catch (error) {
-      // A bad pair must not keep a CA trusted that was taken out of its file.
+      // A bad certificate or key must not keep a CA trusted that was removed from its file.
       const { pair } = this.#credentials;
       if (trust.servers.pathOf(pair.chain, Date.now()) !== null) this.#use(this.#with(pair, trust));
       throw error;
@@ -130,7 +139,7 @@ export class ServerTls {
   #with(pair: Pair, trust: Trust): Credentials {
     const old = this.#credentials;
     const isSame = textOf(pair, trust) === textOf(old.pair, old.trust);
-    // Unchanged files may hold a renewed CA that has become valid since.
+    // Unchanged files may contain a renewed CA that has become valid since.
     if (isSame && timeProblem(old.path, Date.now()) === null) return old;
     const next = credentialsOf(pair, trust, this.#options);
     return isSame && endOf(next.path) === endOf(old.path) ? old : next;
@@ -157,7 +166,10 @@ export class ServerTls {
   }
 }
 
-/** Servers take plaintext from each other only without TLS, or while a cluster is moved over. */
+/**
+ * Whether servers accept plaintext from each other: only without TLS, or while a cluster migrates
+ * to it.
+ */
 export function peersMaySpeakPlaintext(tls: ServerTls | null): boolean {
   return tls === null || tls.plaintext === 'all';
 }

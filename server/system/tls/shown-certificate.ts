@@ -19,19 +19,25 @@ export type ClientVerdict =
   | { readonly refusal: string };
 
 /**
- * The other end of a connection has shown this certificate, and that it has the key. Nothing is
- * ever accepted that OpenSSL has refused. The checks here add to its own, and find the words.
+ * The certificate chain that the other end presented in a TLS handshake. Its checks add to
+ * OpenSSL's and explain refusals; they never accept what OpenSSL has refused.
  */
 export class ShownCertificate {
   readonly #chain: Chain;
-  /** OpenSSL has refused the certificate with this code. */
+  /** OpenSSL's error code if it refused the certificate, or null. */
   readonly #objection: string | null;
   readonly #shownMs = Date.now();
-  /** The last path is kept, so that new files don't cost a signature check for each connection. */
+  /**
+   * The cached certification path, so that reloading the CA files doesn't cost a signature check
+   * per connection.
+   */
   #path: Chain | null = null;
   #name: ClientName | undefined;
 
-  /** Gives null if none was shown. Call it once, when the handshake has ended. */
+  /**
+   * Returns the peer's certificate, or null if it presented none. Call it only once, after the
+   * handshake.
+   */
   static of(socket: TLSSocket): ShownCertificate | null {
     const first = socket.getPeerX509Certificate();
     if (first === undefined) return null;
@@ -54,8 +60,9 @@ export class ShownCertificate {
   }
 
   /**
-   * Gives null if this is the server with that name. The time of the handshake counts, because a
-   * cluster must not fall apart in the second in which its certificates end.
+   * Returns null if the certificate identifies the server `certName`, or else the reason. Validity
+   * is judged at the time of the handshake, so that a cluster doesn't fall apart the second its
+   * certificates expire.
    */
   serverRefusal(certName: string, { servers }: Trust): string | null {
     const problem =
@@ -65,6 +72,9 @@ export class ShownCertificate {
     return problem === null ? null : this.#sentence(problem);
   }
 
+  /**
+   * Returns the caller name and expiry of a valid client certificate, or else why it is refused.
+   */
   asClient({ servers, clients }: Trust, nowMs: number): ClientVerdict {
     this.#name ??= clientNameOf(this.#chain[0]);
     const named = this.#name;
