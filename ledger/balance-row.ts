@@ -2,24 +2,30 @@ import { addFlags, clearFlags, hasAny, highHalf } from './fields.ts';
 import { AccountFlag, AccountRowWord, AccountWord, BALANCES_WORDS } from './layout.ts';
 import { copy } from './u128.ts';
 
-/** A BALANCE row has all that can change in an account. */
+/** Size in words of a BALANCE row, which holds only the mutable fields of an account. */
 export const BALANCE_ROW_WORDS = 4 + BALANCES_WORDS;
 export const BalanceRowWord = {
   handle: 0,
   transferCount: 1,
-  /** A timestamp is below 2^63, so the highest bit of this u64 is free for the flag `closed`. */
+  /**
+   * Row timestamp (u64) of the account's latest transfer. Timestamps are below 2^63, so the top bit
+   * stores the flag `closed`.
+   */
   latestTransfer: 2,
   balances: 4,
 } as const;
 
 const CLOSED_BIT = 1 << 31;
 
-/** Gives the high word of `latestTransfer` in the BALANCE row of an account. */
+/**
+ * Returns the high word of a BALANCE row's `latestTransfer`: `latestHi`, with the top bit set if
+ * the account is closed.
+ */
 export function withClosedBit(latestHi: number, codeAndFlags: number): number {
   return hasAny(highHalf(codeAndFlags), AccountFlag.closed) ? latestHi | CLOSED_BIT : latestHi;
 }
 
-/** Brings the ACCOUNT row at `to` up to date from the BALANCE row at `at`. */
+/** Updates the ACCOUNT row at `to` with the mutable fields in the BALANCE row at `at`. */
 export function applyBalances(
   balances: Uint32Array,
   at: number,
@@ -35,7 +41,7 @@ export function applyBalances(
   copyBalances(balances, at + BalanceRowWord.balances, accounts, to + AccountWord.debitsPending);
 }
 
-/** Copies BALANCES_WORDS without a loop, which would take twice as long. */
+/** Copies an account's 4 balances (u128 each). Unrolled, because a loop takes twice as long. */
 export function copyBalances(from: Uint32Array, at: number, out: Uint32Array, to: number): void {
   copy(from, at, out, to);
   copy(from, at + 4, out, to + 4);

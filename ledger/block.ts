@@ -1,37 +1,44 @@
 /**
- * A block is a pending transfer of 0 from the blocked account to a spread account, with the flag
- * `blockingDebit`, `blockingCredit` or both. It stands until it is voided or expires. So it has an
- * id, a timeout and an audit record like any transfer, and never crosses between units. Its void
- * has the same blocking flags, which lets a gateway judge the caller's rights by the record alone.
+ * Account blocks (freezes). A block is a pending transfer of 0 from the blocked account to a spread
+ * (sharded) account, with the flag `blockingDebit`, `blockingCredit` or both. It is in force until
+ * it is voided or expires. So it has an id, a timeout and an audit record like any transfer, and
+ * never crosses units. Its void carries the same blocking flags, so that a gateway can authorize
+ * the void from the record alone.
  *
- * A block with `blockingAmount` stops no side. It reserves its amount instead, whether the account
- * has that much or not, and the account's limit then keeps ordinary debits away from that money.
+ * A block with `blockingAmount` stops neither side. It reserves its amount instead, even beyond the
+ * balance, and the account's limit then keeps ordinary debits away from that money.
  */
 import { flagsOf, hasAny, hasFlag } from './fields.ts';
 import { AccountFlag, RuleVersion, TransferFlag } from './layout.ts';
 
+/** The transfer flags that freeze all debits or all credits of an account. */
 export const BLOCKING_SIDES = TransferFlag.blockingDebit | TransferFlag.blockingCredit;
+/** The transfer flags that make a transfer an account block (freeze), or the void of one. */
 export const BLOCKING = BLOCKING_SIDES | TransferFlag.blockingAmount;
+/** The account flags that show which kinds of block (freeze) are in force. */
 export const BLOCKED =
   AccountFlag.debitsBlocked | AccountFlag.creditsBlocked | AccountFlag.amountBlocked;
-/** The debit account's limit does not hold for a transfer with one of these flags. */
+/** The transfer flags that exempt a transfer from its debit account's balance limit. */
 export const PAST_LIMIT = TransferFlag.overdrawing | TransferFlag.blockingAmount;
 
-/** Nothing is available on an account with one of these flags. */
+/** The account flags that make an account's available balance 0. */
 export const TAKES_NO_DEBITS = AccountFlag.closed | AccountFlag.debitsBlocked;
 
-/** Gives the blocking flags that these rules know. */
+/** Returns the blocking (account freeze) flags that transfers may have under `ruleVersion`. */
 export function blockingIn(ruleVersion: number): number {
   if (ruleVersion >= RuleVersion.overdrawing) return BLOCKING;
   return ruleVersion >= RuleVersion.blocks ? BLOCKING_SIDES : 0;
 }
 
-/** The transfer record at `at` sets or lifts a block, or is that of a block that has expired. */
+/**
+ * Whether the transfer record at `at` has a blocking (account freeze) flag: it is a block, or the
+ * void or expiry of one.
+ */
 export function isBlocking(record: Uint32Array, at = 0): boolean {
   return hasFlag(record, at, BLOCKING);
 }
 
-/** Gives the AccountFlag bits that the block of this record causes. */
+/** Returns the AccountFlag bits that a blocking (freezing) transfer sets on its debit account. */
 export function blockedBy(record: Uint32Array): number {
   const flags = flagsOf(record);
   return (

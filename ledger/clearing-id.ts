@@ -2,8 +2,9 @@ import { highHalf, packHalves } from './fields.ts';
 import { CLEARING_ACCOUNTS_MAX, CLEARING_NUMBER_SHIFT } from './layout.ts';
 
 /**
- * Writes the id of the clearing account that a leg is on: 2^128 - 2^64 + (ledger << 32 | other unit
- * << 16 | number). In ids the numbers begin with 1. `kindWord` is as in TransferRowWord.leg.
+ * Writes at `at` the id of the clearing account that represents the other unit in a cross-unit
+ * transfer row. `kindWord` is the row's `TransferRowWord.kind`. The id is 2^128 - 2^64 + (ledger <<
+ * 32 | other unit << 16 | number), where numbers start at 1.
  */
 export function writeClearingId(
   kindWord: number,

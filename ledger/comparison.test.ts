@@ -11,7 +11,7 @@ const OPTIONS = {
   hashSeed: 0,
 };
 
-/** The replica has applied so many empty entries. */
+/** Returns a replica that has applied `entries` empty entries. */
 function replica(entries: number): Machine {
   const machine = Machine.load(OPTIONS, emptyImage(OPTIONS.unit));
   for (let index = 1; index <= entries; index += 1) machine.skip(index, 1);
@@ -27,7 +27,7 @@ function apply(machine: Machine, subBatches: readonly Uint32Array[], ruleVersion
   machine.apply(machine.index + 1, 1, payload, [], []);
 }
 
-it("a replica holds its state against the leader's, and remembers since when they differ", () => {
+it("a replica compares its digest with the leader's, and remembers the first index that differed", () => {
   const leader = replica(300);
   const same = replica(300);
   apply(same, [compareSubBatch(leader.marked)], RuleVersion.common);
@@ -41,7 +41,7 @@ it("a replica holds its state against the leader's, and remembers since when the
   expect(later.comparedIndex).toBe(0);
 });
 
-it('rules rise by an entry, are part of the state, and never fall', () => {
+it('an entry raises the rule version, which is part of the state and never falls', () => {
   const machine = replica(3);
   expect(machine.ruleVersion).toBe(RuleVersion.first);
   apply(machine, [], RuleVersion.common);

@@ -1,32 +1,32 @@
 import type { Digest } from './digest.ts';
 
 /**
- * Each replica keeps its digest of every such entry until the next one. All must use the same
- * number, or they would never compare.
+ * Number of log entries between two samples of the execution digest. It must be the same on all
+ * replicas, or their samples would never be of the same index.
  */
 const MARK_EVERY = 256;
 
-/** The execution digest after an entry. */
+/** A replica's execution digest (running hash of all results) after the log entry at `index`. */
 export interface Mark {
   readonly index: number;
-  /** Both words of the digest are signed. */
+  /** First half of the 64-bit digest. Both halves are signed 32-bit integers. */
   readonly a: number;
   readonly b: number;
 }
 
 /**
- * A replica that computed wrongly finds that out by itself: the log brings the leader's digests,
- * and each replica compares its own with them. This decides nothing, for nobody knows which of the
- * two is wrong, and is no part of the state.
+ * Detects a diverged replica: the leader puts samples of its execution digest into the log, and
+ * each replica compares them with its own. A mismatch is only recorded, because it does not show
+ * which side is wrong. Not part of the replicated state.
  */
 export class Comparison {
-  /** Index 0 says that nothing was applied yet that is to be compared. */
+  /** The latest sample of this replica's digest. Its index is 0 before the first sample. */
   marked: Mark = { index: 0, a: 0, b: 0 };
-  /** After this entry the replica compared its digest last; 0: not since it was loaded. */
+  /** Log index of the last sample that was compared with the leader's. 0: none since loading. */
   comparedIndex = 0;
   /**
-   * After this entry the digests differed first; 0: they never did. They are chained, and so go on
-   * to differ.
+   * Log index of the first sample that differed from the leader's. 0: none. Digests are chained, so
+   * later samples differ too.
    */
   differsIndex = 0;
 
@@ -34,7 +34,10 @@ export class Comparison {
     if (index % MARK_EVERY === 0) this.marked = { index, a, b };
   }
 
-  /** An entry that the replica has no digest of, because it was loaded since, is not compared. */
+  /**
+   * Compares the leader's digest sample with the local one. Does nothing if the local sample is of
+   * another index, as after a restart.
+   */
   compare({ index, a, b }: Mark): void {
     const own = this.marked;
     if (own.index !== index) return;

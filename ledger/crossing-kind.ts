@@ -1,12 +1,12 @@
 import { hasAny } from './fields.ts';
 import { CrossingKind, OpenRowWord, TransferWord } from './layout.ts';
 
-/** Returns the CrossingKind of the OPEN row at `at`. */
+/** Returns the CrossingKind of the open cross-unit transfer whose row is at `at`. */
 export function kindOf(opened: Uint32Array, at = 0): number {
   return opened[at + OpenRowWord.kindAndFlags]! & 0xffff;
 }
 
-/** Returns the bits of OpenFlag of the OPEN row at `at`. */
+/** Returns the OpenFlag bits of the open cross-unit transfer whose row is at `at`. */
 export function openFlagsOf(opened: Uint32Array, at = 0): number {
   return opened[at + OpenRowWord.kindAndFlags]! >>> 16;
 }
@@ -16,27 +16,33 @@ export function hasOpenFlag(opened: Uint32Array, at: number, flags: number): boo
   return hasAny(openFlagsOf(opened, at), flags);
 }
 
-/** A crossing of this kind is a new transfer that crosses by itself. */
+/**
+ * Whether a CrossingKind is a single new transfer, as opposed to a chain member, a post, a void or
+ * an expiry.
+ */
 export function isNewTransfer(kind: number): boolean {
   return kind === CrossingKind.transfer || kind === CrossingKind.earmarked;
 }
 
-/** A crossing of this kind has earmarked its money, so that no balance shows it. */
+/**
+ * Whether a cross-unit transfer of this CrossingKind reserves its amount by an earmark, which shows
+ * in no balance.
+ */
 export function isEarmarking(kind: number): boolean {
   return kind === CrossingKind.earmarked || kind === CrossingKind.chain;
 }
 
 /**
- * A crossing of this kind is a member of a chain over units: members go together, and no row tells
- * of them while they are open.
+ * Whether a CrossingKind is a member of a linked chain that spans units. Members are sent and
+ * decided together, and have no transfer row while they are open.
  */
 export function isMember(kind: number): boolean {
   return kind === CrossingKind.chain || kind === CrossingKind.account;
 }
 
 /**
- * A crossing claims an id in its record while it is open: that of the pending transfer which it
- * resolves, or of the account that it is to create. This tells where the id stands.
+ * Returns the offset, within its record, of the id that an open crossing of this CrossingKind
+ * locks: the pending transfer that it resolves, or the account that it creates.
  */
 export function claimedWordOf(kind: number): number {
   const isOwn = kind === CrossingKind.expiry || kind === CrossingKind.account;

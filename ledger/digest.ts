@@ -3,14 +3,16 @@ import { invariant } from './invariant.ts';
 const HEX_DIGITS = 16;
 
 /**
- * The execution digest has 64 bits. It is chained over every log index, empty entries too, and
- * within an entry over each event's status and timestamp and each balance column that the event
- * wrote. Replicas that applied the same entries have the same digest at the same index, whatever
- * they folded, evicted or restarted from; where digests differ one of them computed wrongly. The
- * digest finds faults, not forgers.
+ * The execution digest: a 64-bit running hash over every log index (empty entries too), each
+ * event's status and timestamp, and each balance that the event wrote. Replicas that applied the
+ * same entries have the same digest, regardless of write-back, eviction and restarts, so a
+ * difference means that one computed wrongly. It is not cryptographic.
  */
 export class Digest {
-  /** Both lanes are signed words. A chain that is undone puts them back. */
+  /**
+   * First half of the digest. Both halves are signed 32-bit integers, and public so that rolling
+   * back a chain of linked events can restore them.
+   */
   a = 0;
   b = 0;
 
@@ -38,12 +40,15 @@ export class Digest {
     this.#mix4(status | 0, timestampLo | 0, timestampHi | 0, 2);
   }
 
-  /** Takes in one u128 column as it stands after an event. */
+  /** Hashes in the u128 balance at `at`, as it is after an event. */
   column(words: Uint32Array, at: number): void {
     this.#mix4(words[at]! | 0, words[at + 1]! | 0, words[at + 2]! | 0, words[at + 3]! | 0);
   }
 
-  /** Each lane takes every word under a multiplier of its own, so that no two words can swap. */
+  /**
+   * Hashes in 4 words. Each enters both halves by a different path, so swapping two changes the
+   * result.
+   */
   #mix4(w0: number, w1: number, w2: number, w3: number): void {
     let a = this.a;
     let b = this.b;

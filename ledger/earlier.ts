@@ -1,45 +1,60 @@
 /**
- * The events of a request are sent to their units all at once, and still must get the results that
- * they would get one by one. So each carries a hint for each of its two accounts, which bounds what
- * the earlier, unfinished events of its request may do there. The unit counts that as undecided
- * money (transfers/undecided.ts): the event runs at once unless the order could matter.
+ * In-request dependencies. A request's events are sent to their units in parallel, but must get the
+ * results that they would get one by one. So each event carries an ordering hint for each of its
+ * two accounts, which bounds what the earlier, unfinished events of its request may do to that
+ * account. The unit treats this as undecided money (transfers/undecided.ts): the event runs at once
+ * unless the order could matter.
  *
- * A hint has 16 bits: 7 for the earlier debits, 7 for the earlier credits, and 2 for `Earlier`. A
- * sum is given as a power of two that it does not exceed, by its exponent; 0: there is none. An
- * event's word has the hint of its debit account in the low half.
+ * A hint has 16 bits: 7 for the earlier debits, 7 for the earlier credits, and 2 for a
+ * DependencyKind. A sum is encoded as the exponent of a power of two that it does not exceed; 0
+ * means none. An event's word has the debit account's hint in its low half, and the credit
+ * account's in its high half.
  */
 
 import { BLOCKING } from './block.ts';
 import { BALANCING, flagsOf, hasAny, highHalf, lowHalf, packHalves } from './fields.ts';
 import { TransferFlag, TransferWord } from './layout.ts';
 
-/** Besides plain debits and credits the earlier events have these. Each includes those above it. */
+/**
+ * The strongest effect that earlier, unfinished events of the same request may have on an account.
+ * Each value includes the lower ones.
+ */
 export const Earlier = {
   plain: 0,
-  /** A post may free money. */
+  /** An earlier event posts a pending transfer, which may free reserved money. */
   posts: 1,
-  /** A void may also open a closed account again. */
+  /** An earlier event voids a pending transfer, which may also reopen a closed account. */
   voids: 2,
-  /** One balances, closes, blocks or unblocks the account, or may overflow it: later ones must wait. */
+  /**
+   * An earlier event balances, closes, blocks or unblocks the account, or may overflow it. Later
+   * events must wait.
+   */
   exclusive: 3,
 } as const;
 
-/** Nothing is known of what precedes an event with this word, so it must be sent again. */
+/**
+ * Dependency word of an event whose ordering hints were lost in a restart. It assumes the worst
+ * about both accounts, so the event must be sent again.
+ */
 export const EARLIER_UNKNOWN = 0xffff_ffff;
-/** Amounts of more bits than this could make a balance overflow. */
+/** Maximum bit length of an amount that is assumed not to overflow a balance. */
 export const ORDINARY_BITS_MAX = 120;
-/** This exponent bounds nothing. */
+/** The exponent in an ordering hint that means "unbounded". Also the mask of the 7-bit field. */
 export const EXPONENT_MAX = 127;
 
 /**
- * A tally collects events of one account. It has a word for the debits and one for the credits, each
- * with the bits of the greatest amount above a count of 16 bits, and a word for `Earlier`.
+ * Size in words of a tally, which sums up a request's unfinished events on one account. Words 0 and
+ * 1 are for debits and credits: the bit length of the largest amount (high half) and a count (low
+ * half). Word 2 is a DependencyKind.
  */
 export const TALLY_WORDS = 3;
 const KIND = 2;
 const F = TransferFlag;
 
-/** Adds one side of the transfer record at `r` to the tally at `at`. Older rules know no `blocking` flags. */
+/**
+ * Adds the debit or credit side of the transfer record at `r` to the account's tally of unfinished
+ * events at `at`. `blocking` has the account-freeze flags that the rule version supports.
+ */
 export function addToTally(
   tally: Int32Array,
   at: number,
@@ -64,11 +79,12 @@ export function addToTally(
   tally[at + KIND] = Math.max(tally[at + KIND]!, kind);
 }
 
+/** Encodes the tally at `at` as a 16-bit ordering hint: upper bounds of its debits and credits. */
 export function hintOf(tally: Int32Array, at: number): number {
   return exponentOf(tally[at]!) | (exponentOf(tally[at + 1]!) << 7) | (tally[at + KIND]! << 14);
 }
 
-/** Returns a hint that bounds the events of both. */
+/** Combines two ordering hints for one account into a hint that bounds the events of both. */
 export function joinHints(a: number, b: number): number {
   if (a === 0 || b === 0) return a | b;
   const debits = joinExponents(exponentIn(a, true), exponentIn(b, true));
@@ -76,11 +92,14 @@ export function joinHints(a: number, b: number): number {
   return debits | (credits << 7) | (Math.max(kindIn(a), kindIn(b)) << 14);
 }
 
+/**
+ * Returns n such that the hint's earlier debits (or credits) total at most 2^n. 0: there are none.
+ */
 export function exponentIn(hint: number, isDebit: boolean): number {
   return (isDebit ? hint : hint >>> 7) & EXPONENT_MAX;
 }
 
-/** Returns one of `Earlier`. */
+/** Returns the DependencyKind in an ordering hint. */
 export function kindIn(hint: number): number {
   return hint >>> 14;
 }

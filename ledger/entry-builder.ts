@@ -29,6 +29,7 @@ import {
 import { ERASURE_WORDS } from './note.ts';
 import { writeSafeU64, writeU64 } from './words.ts';
 
+/** Assembles sub-batches into the payload of one Raft log entry. */
 export class EntryBuilder {
   #subBatches: Uint32Array[] = [];
   #words = ENTRY_HEADER_WORDS;
@@ -37,14 +38,15 @@ export class EntryBuilder {
     return this.#words * WORD_BYTES;
   }
 
-  /** Adds a sub-batch with its header. `finish` copies it. */
+  /** Appends a sub-batch, including its header. It must not change until `finish` has copied it. */
   add(subBatch: Uint32Array): void {
     this.#subBatches.push(subBatch);
     this.#words += subBatch.length;
   }
 
   /**
-   * Returns the payload, whose first event is at `timestamp` (ns), and leaves the builder empty.
+   * Returns the entry's payload and resets the builder. `timestamp` (ns) is that of the first
+   * event.
    */
   finish(timestamp: bigint, ruleVersion: number = RuleVersion.last): Uint8Array {
     if (this.byteLength > ENTRY_BYTES_MAX) {
@@ -65,7 +67,9 @@ export class EntryBuilder {
   }
 }
 
-/** `flags` are bits of SubBatchFlag in all functions of this file. */
+/**
+ * Builds a sub-batch that creates the first `count` account records. `flags` are SubBatchFlag bits.
+ */
 export function createAccountsSubBatch(
   records: Uint32Array,
   count: number,
@@ -85,15 +89,16 @@ export function createTransfersSubBatch(
 export interface DecideItem {
   readonly sequenceLo: number;
   readonly sequenceHi: number;
-  /** This is a CrossingKind. */
+  /** A CrossingKind. */
   readonly kind: number;
-  /** The record has the timestamp that it got in its home unit. */
+  /** The transfer or account record, with the timestamp that the originating unit gave it. */
   readonly record: Uint32Array;
 }
 
 /**
- * Tells the far unit that the home unit has completed all sequences up to `finished`, and asks it
- * to decide these items.
+ * Builds the sub-batch that asks the deciding (far) unit to book or refuse cross-unit transfers
+ * from `homeUnit`. It also acknowledges all sequences up to `finished` (u64), so that their
+ * decisions can be forgotten.
  */
 export function decideSubBatch(
   homeUnit: number,
@@ -123,14 +128,18 @@ export function decideSubBatch(
 export interface CompleteItem {
   readonly sequenceLo: number;
   readonly sequenceHi: number;
-  /** This is what the far unit decided. */
+  /** The status that the deciding (far) unit returned. */
   readonly status: number;
-  /** The far unit was in this epoch when it answered. @default 0 */
+  /** The deciding unit's snapshot epoch when it answered. @default 0 */
   readonly epoch?: number;
-  /** The far unit may have told the amount that it booked, as a u128. @default 0 */
+  /** The amount (u128) that the deciding unit booked, if it reported one. @default 0 */
   readonly amount?: Uint32Array;
 }
 
+/**
+ * Builds the sub-batch that applies the decisions of `farUnit` to this unit's open cross-unit
+ * transfers.
+ */
 export function completeSubBatch(
   farUnit: number,
   items: readonly CompleteItem[],
@@ -156,7 +165,7 @@ export function completeSubBatch(
   return words;
 }
 
-/** `items` come from Machine.dueTimeouts. */
+/** Builds the sub-batch that expires pending transfers. `items` come from `Machine.dueTimeouts`. */
 export function expireSubBatch(items: Uint32Array): Uint32Array {
   return itemsSubBatch(SubBatchKind.expire, items, EXPIRE_ITEM_WORDS);
 }
@@ -165,12 +174,15 @@ export function prioritiesSubBatch(items: readonly number[]): Uint32Array {
   return itemsSubBatch(SubBatchKind.priorities, items, PRIORITY_ITEM_WORDS);
 }
 
-/** Each item has ERASURE_WORDS. */
+/** Builds the sub-batch that erases transfer notes. Each item has ERASURE_WORDS words. */
 export function eraseNotesSubBatch(items: Uint32Array): Uint32Array {
   return itemsSubBatch(SubBatchKind.eraseNotes, items, ERASURE_WORDS);
 }
 
-/** The mark is `Machine.marked`. */
+/**
+ * Builds the sub-batch that makes each replica compare its execution digest with the leader's
+ * sample (`Machine.digestSample`).
+ */
 export function compareSubBatch({ index, a, b }: Mark): Uint32Array {
   const words = subBatch(SubBatchKind.compare, 0, COMPARE_WORDS, 0, 0);
   writeSafeU64(words, SUB_BATCH_HEADER_WORDS, index);
@@ -179,14 +191,20 @@ export function compareSubBatch({ index, a, b }: Mark): Uint32Array {
   return words;
 }
 
-/** Epochs begin with 1. */
+/**
+ * Builds the sub-batch that makes a unit seal (snapshot its balances at) `epoch`, which is at least
+ * 1.
+ */
 export function sealSubBatch(epoch: number): Uint32Array {
   const words = subBatch(SubBatchKind.seal, 1, SEAL_WORDS, 0, 0);
   words[SUB_BATCH_HEADER_WORDS] = epoch;
   return words;
 }
 
-/** `body` has the form that KEYS_WORDS tells. */
+/**
+ * Builds the sub-batch that rotates the audit log's signing key. `body` has the generation, the new
+ * public key and the old key's signature.
+ */
 export function keysSubBatch(body: Uint32Array): Uint32Array {
   invariant(body.length === KEYS_WORDS, 'a key has another length');
   return itemsSubBatch(SubBatchKind.keys, body, KEYS_WORDS);
@@ -198,7 +216,7 @@ export function horizonSubBatch(horizon: Horizon): Uint32Array {
   return words;
 }
 
-/** Makes the first sub-batch of a unit; `slots` names the owner of every slot. */
+/** Builds a unit's first sub-batch. `slots` maps each hash slot to the unit that owns it. */
 export function unitInitSubBatch(unit: number, slots: Uint16Array): Uint32Array {
   invariant(slots.length === SLOT_COUNT, 'a slot table is short');
   const words = subBatch(SubBatchKind.unitInit, 0, SLOT_COUNT / 2, unit, 0);

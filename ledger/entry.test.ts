@@ -76,7 +76,7 @@ describe('an entry', () => {
     expect(eventCount(payload)).toBe(EVENTS_PER_REQUEST_MAX);
   });
 
-  it('holds a chain of a full request that another unit is asked for', () => {
+  it('holds the decide of a chain as long as a full request', () => {
     const items = Array.from({ length: EVENTS_PER_REQUEST_MAX }, (_, i) => {
       const record = RECORD.slice();
       record[TransferWord.codeAndFlags] = (i === EVENTS_PER_REQUEST_MAX - 1 ? 0 : 1) << 16;
@@ -89,7 +89,7 @@ describe('an entry', () => {
     expect(eventCount(payload)).toBe(EVENTS_PER_REQUEST_MAX);
   });
 
-  it('is not built longer than the log takes', () => {
+  it("is not built larger than the log's limit", () => {
     const builder = new EntryBuilder();
     for (let i = 0; i < 2; i += 1) {
       builder.add(createTransfersSubBatch(new Uint32Array(6_000 * RECORD_WORDS), 6_000));
@@ -210,11 +210,11 @@ describe('a malformed entry is refused', () => {
     expect(() => readEntry(payload())).toThrow(message);
   });
 
-  it('bytes that are no whole words', () => {
+  it('bytes that are not whole words', () => {
     expect(() => asEntryWords(new Uint8Array(17))).toThrow(MalformedEntryError);
   });
 
-  it('any cut and any garbage, without another kind of error', () => {
+  it('any truncation and any garbage, without another kind of error', () => {
     const whole = oneOfEach();
     for (let length = 0; length < whole.length; length += 1) {
       expect(() => readEntry(whole.slice(0, length))).toThrow(MalformedEntryError);

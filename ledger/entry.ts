@@ -37,37 +37,43 @@ import {
 } from './note.ts';
 import { isZeroU64, readU64 } from './words.ts';
 
-/** An entry of the log does not parse. It was committed as it is, so the process must stop. */
+/** A log entry does not parse. If the entry is committed, the process must stop. */
 export class MalformedEntryError extends Error {
   override readonly name = 'MalformedEntryError';
 }
 
-/** Sequences are exact as doubles, so their high word must be below this. */
+/** Exclusive bound on the high word of a sequence number, so that a double holds it exactly. */
 const SEQUENCE_HIGH_END = 1 << 21;
 
+/**
+ * The parsed header of a sub-batch: one request's events, or one protocol step, within a log entry.
+ */
 export interface SubBatch {
   readonly kind: number;
   readonly flags: number;
   readonly count: number;
-  /** A step of a crossing names the other unit, a unitInit its own one, and all others name 0. */
+  /**
+   * The other unit for `decide` and `complete`, this unit for `unitInit`, and 0 for all other
+   * kinds.
+   */
   readonly unit: number;
-  /** The body starts at this word of the payload. */
+  /** Word offset of the sub-batch's body in the entry's payload. */
   readonly bodyAt: number;
 }
 
 export interface Entry {
   readonly ruleVersion: number;
-  /** The first event has this timestamp. */
+  /** Low word of the first event's timestamp (ns). */
   readonly timestampLo: number;
   readonly timestampHi: number;
-  /** All sub-batches together have so many events, and as many timestamps. */
+  /** Number of events in all sub-batches. Each event takes one timestamp. */
   readonly eventCount: number;
   readonly subBatches: readonly SubBatch[];
 }
 
 /**
- * Reads an entry's structure, and throws MalformedEntryError on any misfit. What its records say is
- * for `apply` to judge.
+ * Parses and validates the structure of a log entry. Throws MalformedEntryError if it is invalid.
+ * The contents of its records are checked only when it is applied.
  */
 export function readEntry(payload: Uint32Array): Entry {
   if (payload.length < ENTRY_HEADER_WORDS) malformed('it has no whole header');
@@ -116,36 +122,44 @@ function isSerializable({ kind, flags }: SubBatch): boolean {
   return kind === SubBatchKind.priorities || hasAny(flags, SubBatchFlag.hints);
 }
 
-/** Returns where the words of HintWord start in a `createTransfers`; 0: it has none. */
+/**
+ * Returns the word offset of a `createTransfers` sub-batch's ordering hints (HintWord), or 0 if it
+ * has none.
+ */
 export function hintsOf({ flags, count, bodyAt }: SubBatch): number {
   return hasAny(flags, SubBatchFlag.hints) ? bodyAt + count * RECORD_WORDS : 0;
 }
 
-/** Only a unit that follows RuleVersion.notes can apply such a sub-batch. */
+/** Whether a sub-batch carries or erases transfer notes, and so needs RuleVersion.notes. */
 export function concernsNotes({ kind, flags }: Pick<SubBatch, 'kind' | 'flags'>): boolean {
   return kind === SubBatchKind.eraseNotes || hasAny(flags, SubBatchFlag.notes);
 }
 
 /**
- * Such a sub-batch decides whether accounts are created. That is decided already for the parts of a
- * spread account, and for the members of a chain that a `complete` ends.
+ * Whether a sub-batch may decide to create accounts, and so can refuse them when memory is full.
+ * Parts of spread (sharded) accounts and the chain members in a `complete` are decided already.
  */
 export function mayAddAccounts(kind: number, flags: number): boolean {
   const isAsked = kind === SubBatchKind.createAccounts && !hasAny(flags, SubBatchFlag.parts);
   return isAsked || kind === SubBatchKind.decide;
 }
 
-/** Returns where the notes start in a `createTransfers` that has some. */
+/**
+ * Returns the word offset of the transfer notes in a `createTransfers` sub-batch that has notes.
+ */
 export function notesOf({ kind, count, flags, bodyAt }: SubBatch): number {
   return bodyAt + bodyWordsOf(kind, count, flags);
 }
 
-/** Returns the CrossingKind of the item of a `decide` at `at`. */
+/** Returns the CrossingKind of the item at `at` of a `decide` sub-batch. */
 export function kindOfItem(words: Uint32Array, at: number): number {
   return words[at + DecideItemWord.kind]! & 0xff;
 }
 
-/** Tells why a sub-batch that came from elsewhere must not be put into an entry, or null. */
+/**
+ * Validates a sub-batch from another server before it enters the log. Returns what is wrong with
+ * it, or null if it is well formed.
+ */
 export function subBatchProblem(words: Uint32Array): string | null {
   try {
     readSubBatch(words, 0);
@@ -156,7 +170,10 @@ export function subBatchProblem(words: Uint32Array): string | null {
   }
 }
 
-/** Any release can read from a command, whichever wrote it, by what rules it is applied. */
+/**
+ * Returns the RuleVersion of a log entry's payload, or 0 if it is empty. Every release stores the
+ * version in the first word.
+ */
 export function ruleVersionOf(payload: Uint8Array): number {
   return asEntryWords(payload.subarray(0, WORD_BYTES))[EntryWord.ruleVersion] ?? 0;
 }
@@ -165,7 +182,7 @@ export function eventCount(payload: Uint32Array): number {
   return readEntry(payload).eventCount;
 }
 
-/** Reads a payload's bytes as words: in place where they are aligned, else from a copy. */
+/** Returns an entry's payload as words: a view if the bytes are aligned, otherwise a copy. */
 export function asEntryWords(payload: Uint8Array): Uint32Array {
   if (payload.byteLength % WORD_BYTES !== 0) malformed(`it has ${payload.byteLength} bytes`);
   const { buffer, byteOffset, byteLength } = payload;
@@ -282,7 +299,10 @@ function endOfNotes(payload: Uint32Array, records: number, count: number, first:
   return at;
 }
 
-/** Reads the slot owners of a unitInit. Words are little-endian, so their low halves come first. */
+/**
+ * Decodes the body of a `unitInit` sub-batch: the owning unit of each hash slot, as little-endian
+ * u16.
+ */
 export function slotsAt(payload: Uint32Array, at: number): Uint16Array {
   const slots = new Uint16Array(SLOT_COUNT);
   for (let slot = 0; slot < SLOT_COUNT; slot += 1) {
@@ -292,7 +312,7 @@ export function slotsAt(payload: Uint32Array, at: number): Uint16Array {
   return slots;
 }
 
-/** Sequences start from 1 and are exact as doubles. */
+/** Throws unless each item begins with a sequence number from 1 to 2^53 - 1. */
 function checkSequences(payload: Uint32Array, from: number, count: number, itemWords: number) {
   for (let i = 0, at = from; i < count; i += 1, at += itemWords) {
     const isSequence = !isZeroU64(payload, at) && payload[at + 1]! < SEQUENCE_HIGH_END;

@@ -1,13 +1,13 @@
 /**
- * A horizon is the seal up to which a unit's rows are archived: the backup has them, and servers
- * delete them. It is an entry of the log, so all replicas adopt it at the same index. Each then
- * deletes at its own pace, and apply and reads treat a row as gone even while it is still there.
+ * The archive horizon: the epoch seal (snapshot) up to which a unit's rows live only in the backup.
+ * It arrives as a log entry, so all replicas adopt it at the same index. Each then deletes at its
+ * own pace, and apply and reads treat an archived row as gone even while it is still stored.
  *
- * Two kinds of rows stay: those that a rule names, and pending transfers that were unresolved at the
- * seal. Their notes stay with them (server/core/books/retention.ts).
+ * Two kinds of rows are kept: those that match a keep rule, and pending transfers that were
+ * unresolved at the seal. Their notes are kept with them (server/core/books/retention.ts).
  *
- * No id may book twice. Most ids begin with their time, and those from before the horizon are
- * retired: they leave the index, and no transfer may have one any more. That depends on the id alone.
+ * No id may be booked twice. Most ids begin with a time, and those from before the horizon are
+ * retired: they leave the index, and no new transfer may have one. That depends on the id alone.
  * All other ids stay in the index for ever, without their rows.
  */
 
@@ -18,21 +18,24 @@ import { PendingState, TransferRowWord, TransferWord } from './layout.ts';
 import { isHighHalfMax } from './u128.ts';
 import { readSafeU64, readU64, writeSafeU64, writeU64 } from './words.ts';
 
-/** Keeps the rows of some accounts that have some transfer codes. All ranges include both ends. */
+/** Exempts transfer rows from archiving, by account and transfer code. All ranges are inclusive. */
 export interface KeepRule {
-  /** The lowest 32 bits of the id of the debit or credit account lie in this range. */
+  /** Lower bound on the lowest 32 bits of the debit or credit account's id. */
   readonly accountFrom: number;
   readonly accountTo: number;
   readonly codeFrom: number;
   readonly codeTo: number;
-  /** Only later rows are kept. A rule that a later horizon adds has the time of the one before. */
+  /**
+   * Only rows with a later timestamp (ns) are kept. A rule that is added later starts at the
+   * previous archive horizon, because older rows are gone.
+   */
   readonly since: bigint;
 }
 
 /**
- * A chain's notes are stored in the unit where it begins, also those of members that have no account
- * there. That unit can't tell whether the rows of such remote notes stay. With this rule, which matches
- * no row, it keeps them all. It needs RuleVersion.keptNotes.
+ * A special keep rule that matches no row, and instead exempts remote notes from archiving. A
+ * chain's transfer notes are stored in its first unit, even for members with no account there, and
+ * that unit can't know whether their rows are kept. Needs RuleVersion.keptNotes.
  */
 export const REMOTE_NOTES: Omit<KeepRule, 'since'> = {
   accountFrom: 1,
@@ -47,13 +50,19 @@ export function isRemoteNotesRule({ accountFrom, accountTo }: Omit<KeepRule, 'si
 
 export interface HorizonFields {
   readonly epoch: number;
-  /** This is the time (ns) of the latest of all units' seals. No later row is archived in any unit. */
+  /** Time (ns) of the latest of all units' seals of this epoch. No unit archives a later row. */
   readonly time: bigint;
-  /** The unit's last row before its seal has this row timestamp. */
+  /**
+   * Row timestamp (ns) of this unit's last transfer row before its seal: the newest row that may be
+   * archived.
+   */
   readonly row: bigint;
-  /** The unit's audit log has this root, up to and including the seal. */
+  /** Merkle root of the unit's audit log, up to and including the epoch's seal. */
   readonly root: Uint8Array;
-  /** Ids are retired whose first 48 bits are from `idsFromMs` up to, but not including, `idsToMs`. */
+  /**
+   * Start of the range of retired ids, which no new transfer may have: those whose first 48 bits,
+   * read as Unix time in ms, are from `idsFromMs` up to but excluding `idsToMs`.
+   */
   readonly idsFromMs: number;
   readonly idsToMs: number;
   readonly rules: readonly KeepRule[];
@@ -69,8 +78,13 @@ const RULE_WORDS = 5;
 export const HORIZON_WORDS = Word.rules + KEEP_RULES_MAX * RULE_WORDS;
 const DAY_MS = 86_400_000;
 
+/**
+ * A unit's archive horizon: decides which transfer rows are archived, and which ids are retired.
+ */
 export class Horizon implements HorizonFields {
-  /** The log and the books have these HORIZON_WORDS. */
+  /**
+   * The horizon's packed form (HORIZON_WORDS words), as stored in the log and the unit's database.
+   */
   readonly words: Uint32Array;
   readonly epoch: number;
   readonly time: bigint;
@@ -121,15 +135,16 @@ export class Horizon implements HorizonFields {
   }
 
   /**
-   * An id whose time is exactly midnight UTC names a day, and may be derived from it years later. It
-   * is never retired.
+   * Whether the transfer id at `at` is retired: its leading 48 bits are a time in the archived
+   * range. An id whose time is exactly midnight UTC is never retired, because it names a day and
+   * may be derived from that day years later.
    */
   retires(id: Uint32Array, at: number): boolean {
     const ms = id[at + 3]! * 0x1_0000 + (id[at + 2]! >>> 16);
     return ms < this.idsToMs && ms >= this.idsFromMs && ms % DAY_MS !== 0;
   }
 
-  /** The TRANSFER row was booked before the seal. */
+  /** Whether the transfer row at `at` was booked at or before the archive horizon. */
   covers(rows: Uint32Array, at: number): boolean {
     const hi = rows[at + TransferRowWord.rowTimestamp + 1]!;
     const ownHi = this.words[Word.row + 1]!;
@@ -137,7 +152,10 @@ export class Horizon implements HorizonFields {
     return rows[at + TransferRowWord.rowTimestamp]! <= this.words[Word.row]!;
   }
 
-  /** A rule keeps the TRANSFER row for the account whose id is at `side` of its record. */
+  /**
+   * Whether a keep rule exempts the transfer row at `at` from archiving, for the account whose id
+   * is at offset `side` of the row.
+   */
   keepsFor(rows: Uint32Array, at: number, side: number): boolean {
     const end = rows[at + side]!;
     const code = codeOf(rows, at);
@@ -155,19 +173,26 @@ export class Horizon implements HorizonFields {
     );
   }
 
-  /** A note with this timestamp stays if its unit has no row of its transfer. */
+  /**
+   * Whether a transfer note with this timestamp is exempt from archiving when this unit has no row
+   * of its transfer.
+   */
   keepsRemoteNote(timestamp: bigint): boolean {
     return this.rules.some((rule) => isRemoteNotesRule(rule) && timestamp > rule.since);
   }
 
-  /** Apply and reads must treat the TRANSFER row as gone. `state` is that of its transfer now. */
+  /**
+   * Whether the transfer row at `at` is archived, so that apply and reads must treat it as gone.
+   * `state` is the transfer's current PendingState.
+   */
   archives(rows: Uint32Array, at: number, state: number): boolean {
     return this.covers(rows, at) && state !== PendingState.pending && !this.keeps(rows, at);
   }
 
   /**
-   * All rows of this account with this code are there, if they are later than the result. Null
-   * stands for any account, or any code. No record names a clearing account, so no rule is for one.
+   * Returns the row timestamp after which no row of this account and transfer code is archived.
+   * Null means any account, or any code. Keep rules never match a clearing account, because no
+   * record names one.
    */
   completeAfter(accountId: Uint32Array | null, code: number | null): bigint {
     let after = this.row;
@@ -182,7 +207,10 @@ export class Horizon implements HorizonFields {
     return after;
   }
 
-  /** A horizon only moves forward. It frees no id, drops no rule, and claims no row that is gone. */
+  /**
+   * Whether this archive horizon may replace `previous`. It must move forward, keep all retired ids
+   * and keep rules, and add no rule for rows that are archived already.
+   */
   follows(former: Horizon | null): boolean {
     if (former === null) return this.epoch > 0;
     const has = ({ rules }: Horizon, rule: KeepRule): boolean =>

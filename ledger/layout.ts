@@ -1,35 +1,21 @@
 /**
- * ledger/ is double-entry bookkeeping for one unit, which is a shard of the accounts, as a
- * deterministic state machine. It knows nothing of Raft, networks or disks, and has no clock: time
- * comes with each entry. Replicas that apply the same entries give the same results and hold the
- * same balances, and compare digests to find out if they don't (digest.ts, comparison.ts).
+ * The packed formats of log entries, results and stored rows. All are arrays of little-endian
+ * 32-bit words, so that no event needs an object and no amount a BigInt. A u128 takes 4 words and a
+ * u64 takes 2, least significant first. Offsets and sizes count words unless their names say bytes.
+ * fields.ts has accessors for the fields that share a word.
  *
- * Each movement debits one account and credits another of the same ledger by the same amount. An
- * account's id decides its unit (slot.ts; spread.ts has the exception), and a clearing account
- * stands in for the accounts of another unit. So debits equal credits in every unit and ledger
- * after every entry. A refusal is a status (status.ts). An exception out of apply means a bug or
- * corrupt data, and the process must stop.
- *
- * machine/ applies entries to state/ and ids/, by the rules in accounts/, transfers/ and
- * crossings/. books/ hands the changes to storage, audit/ makes them provable, and backup/ rebuilds
- * a unit from its audit records. The files beside this one are the forms and the arithmetic that
- * they share: entry.ts is what goes in, and write-batch.ts what comes out. Begin with machine/machine.ts.
- *
- * The packed forms that travel through the log, the machine and the books are arrays of
- * little-endian 32-bit words, so that no event needs an object and no amount needs a BigInt. A u128
- * takes four words and a u64 two, least significant first. Offsets and sizes count words unless
- * they say bytes.
- *
- * These are formats of the log and the disk: a change needs a new rule version. So does a change of
- * what an entry does, since old entries are replayed and two releases may replicate one unit.
+ * These formats are stored in the log and on disk, so a change needs a new rule version. So does a
+ * change in what an entry does, because old entries are replayed and two releases may replicate one
+ * unit.
  */
 
 export const WORD_BYTES = 4;
 
-/** A transfer or an account takes 128 bytes. */
+/** Size in words of a transfer or account record (128 bytes). */
 export const RECORD_WORDS = 32;
 export const RECORD_BYTES = RECORD_WORDS * WORD_BYTES;
 
+/** Word offsets of the fields in a transfer record. */
 export const TransferWord = {
   id: 0,
   debitAccountId: 4,
@@ -41,11 +27,12 @@ export const TransferWord = {
   userData32: 26,
   timeout: 27,
   ledger: 28,
-  /** The code is in the low 16 bits, the flags are in the high ones. */
+  /** The code in the low 16 bits, and TransferFlag bits in the high 16. */
   codeAndFlags: 29,
   timestamp: 30,
 } as const;
 
+/** Word offsets of the fields in an account record. */
 export const AccountWord = {
   id: 0,
   debitsPending: 4,
@@ -57,7 +44,7 @@ export const AccountWord = {
   userData32: 26,
   reserved: 27,
   ledger: 28,
-  /** The code is in the low 16 bits, the flags are in the high ones. */
+  /** The code in the low 16 bits, and AccountFlag bits in the high 16. */
   codeAndFlags: 29,
   timestamp: 30,
 } as const;
@@ -70,7 +57,10 @@ export const AccountFlag = {
   imported: 1 << 4,
   closed: 1 << 5,
   spread: 1 << 6,
-  /** These three follow from the blocks that stand on the account. */
+  /**
+   * Set while a block (freeze) stops the account's debits. All three `…Blocked` flags are derived
+   * from the blocking transfers in force, and never stored.
+   */
   debitsBlocked: 1 << 7,
   creditsBlocked: 1 << 8,
   amountBlocked: 1 << 9,
@@ -86,425 +76,511 @@ export const TransferFlag = {
   closingDebit: 1 << 6,
   closingCredit: 1 << 7,
   imported: 1 << 8,
-  /** The transfer has a note (note.ts). The gateway sets this. */
+  /** The transfer has a note (remittance information). Set by the gateway. */
   noted: 1 << 9,
-  /** Both flags block the transfer's debit account: for debits, and for credits. */
+  /** Freezes the debits of the transfer's debit account while the transfer is pending. */
   blockingDebit: 1 << 10,
+  /** Freezes the credits of the transfer's debit account (not of its credit account). */
   blockingCredit: 1 << 11,
-  /** The debit account's limit does not hold for this transfer. */
+  /** Exempts the transfer from its debit account's balance limit. */
   overdrawing: 1 << 12,
-  /** The transfer blocks its amount on its debit account, also beyond that account's limit. */
+  /** Freezes the transfer's amount on its debit account, even beyond that account's limit. */
   blockingAmount: 1 << 13,
 } as const;
 
 /**
- * A command of the log is a header and then sub-batches, one after the other. Event i of the whole
- * entry, counted over all its sub-batches, has the timestamp `timestamp + i`.
+ * Size in words of a log entry's header, which the sub-batches follow. Event i of the entry,
+ * counted over all sub-batches, gets the header's timestamp plus i.
  */
 export const ENTRY_HEADER_WORDS = 4;
 export const EntryWord = {
-  /** The entry is applied by the rules of this RuleVersion. */
+  /** The RuleVersion under which the entry is applied. */
   ruleVersion: 0,
   subBatchCount: 1,
-  /** The first event has this timestamp, in ns since the epoch. */
+  /** Timestamp of the first event (u64, ns since the Unix epoch). */
   timestamp: 2,
 } as const;
 
 /**
- * Rules say what entries may hold, and what comes of it. A unit's rule version is that of its last
- * entry: it never falls, and rises once all servers can apply the next rules. So servers of two
- * releases agree, and an older one can be told that it is too old. Versions by which no code
- * branches any more have no name here; docs/reference/compatibility.md lists all.
+ * Versions of the state machine's behaviour, named after the features that they introduce. A unit's
+ * version is that of its last entry. It never falls, and rises only once all servers support the
+ * next one, so that two releases compute the same results. Versions that no code tests have no name
+ * here; docs/reference/compatibility.md lists all.
  */
 export const RuleVersion = {
   /**
-   * The first release led new units by these rules until all their replicas had been heard. Chains,
-   * imported transfers and such that balance both sides do not go between units then, and nothing
-   * is sealed.
+   * The oldest version, which the first release used for a new unit until it had heard from all
+   * replicas. It has no epoch seals, and chains, imports and transfers that balance both sides
+   * can't cross units.
    */
   first: 8,
-  /** The rules of release 0.1.0, which every release can apply. */
+  /** The version of release 0.1.0, which every release can apply. */
   common: 15,
   /**
-   * An account that is asked for again must have been `closed` from the start, or not, as it is
-   * asked for.
+   * From this version, a repeated account creation gets `exists` only if its flag `closed` matches
+   * the one with which the account was created.
    */
   closedFirst: 16,
   /**
-   * A unit begins another clearing account where the amount does not fit on the one it has
-   * (transfers/clearing.ts).
+   * From this version, a unit opens a further clearing account when an amount would overflow the
+   * current one.
    */
   moreClearing: 16,
   /**
-   * No result rests on an open crossing, and no crossing has a `reservation` (crossings/reserve.ts).
+   * From this version, results are serializable across units: none depends on an undecided
+   * cross-unit transfer, and such transfers reserve by earmarks instead of `reservation` rows.
    */
   serializable: 20,
   /**
-   * A burnt id is refused as such while a post or void searches for it, also if it has left memory.
+   * From this version, an arbiter (tie-breaker between cities) can be set. Also, a failed id that
+   * has left memory is refused as failed while a post or void is searching the units for it.
    */
   arbiter: 22,
-  /** Transfers may have notes, and notes may be erased. */
+  /**
+   * From this version, transfers may have notes (remittance information), and notes may be erased.
+   */
   notes: 23,
-  /** Accounts may be blocked. */
+  /** From this version, accounts may be blocked (frozen). */
   blocks: 23,
-  /** Old rows may be archived (horizon.ts). */
+  /** From this version, old transfer rows may be archived. */
   horizon: 24,
   /**
-   * A horizon may keep remote notes (horizon.ts), and units search the notes behind it for erasures.
+   * From this version, archiving can keep the notes of transfers whose rows are in other units, and
+   * erasure also reaches notes older than the archive horizon.
    */
   keptNotes: 25,
-  /** Transfers may be `overdrawing`, and amounts may be blocked. */
+  /**
+   * From this version, transfers may be `overdrawing` (exempt from the debit limit), and amounts
+   * may be frozen.
+   */
   overdrawing: 25,
-  /** Leaders that were upgraded to these rules send each far unit a Decide without crossings. */
+  /**
+   * On an upgrade to this version, a leader sends each other unit an empty `decide`, so that it
+   * forgets its decisions on completed cross-unit transfers.
+   */
   reminders: 25,
-  /** Servers ask each other for their replicas' digests. No rule of the ledger changes. */
+  /**
+   * From this version, servers compare their replicas' fingerprints with each other. No ledger rule
+   * changes.
+   */
   comparedReplicas: 26,
-  /** Replicas give what links a bundle to an older checkpoint. No rule of the ledger changes. */
+  /**
+   * From this version, replicas supply the proofs that link an audit bundle to an older checkpoint.
+   * No ledger rule changes.
+   */
   linkedBundles: 26,
-  /** The registry can reserve a ledger for the bank. No rule of the ledger changes. */
+  /**
+   * From this version, the cluster registry can reserve a ledger for the bank service. No ledger
+   * rule changes.
+   */
   reservedLedgers: 26,
-  /** A grant can name a group. No rule of the ledger changes. */
+  /** From this version, an access grant can name a group. No ledger rule changes. */
   groupGrants: 26,
-  /** Leaders report the results of a bundle as they come. No rule of the ledger changes. */
+  /**
+   * From this version, leaders report the results of a coalesced request one by one as they arrive.
+   * No ledger rule changes.
+   */
   partialResults: 26,
-  /** Servers tell when their reserve of memory is spent. No rule of the ledger changes. */
+  /**
+   * From this version, servers report when their memory reserve is used up. No ledger rule changes.
+   */
   memoryReserve: 26,
-  /** Servers tell the registry how far backups have come. No rule of the ledger changes. */
+  /**
+   * From this version, servers record the progress of backups in the cluster registry. No ledger
+   * rule changes.
+   */
   backupMarks: 26,
-  /** This release can apply no newer rules. */
+  /** The newest version that this release can apply. */
   last: 26,
 } as const;
 
 /**
- * A sub-batch is what one client request asks of one unit, or one step of crossings. Its border is
- * never moved.
+ * Size in words of a sub-batch's header. A sub-batch is one client request's events for one unit,
+ * or one protocol step such as a batch of cross-unit decisions. It is never split or merged.
  */
 export const SUB_BATCH_HEADER_WORDS = 4;
 export const SubBatchWord = {
-  /** The kind is in the low 16 bits, the flags are in the high ones. */
+  /** The SubBatchKind in the low 16 bits, and SubBatchFlag bits in the high 16. */
   kindAndFlags: 0,
-  /** A sub-batch takes a timestamp for each of its events. */
+  /** Number of events in the sub-batch. Each takes one timestamp. */
   count: 1,
   bodyWords: 2,
-  /** A step of a crossing names the other unit, a unitInit its own one, and all others name 0. */
+  /**
+   * The other unit for `decide` and `complete`, this unit for `unitInit`, and 0 for all other
+   * kinds.
+   */
   unit: 3,
 } as const;
 
 export const SubBatchKind = {
   /**
-   * The first entry of every unit tells which slots it owns. The body has SLOT_COUNT units as u16;
-   * the count is 0.
+   * Initialises a unit with the owner of every hash slot. The body has SLOT_COUNT unit numbers as
+   * u16, and the count is 0.
    */
   unitInit: 1,
-  /** The body has `count` account records. */
+  /** Creates accounts. The body has `count` account records. */
   createAccounts: 2,
-  /** The body has `count` transfer records. */
+  /** Creates transfers. The body has `count` transfer records. */
   createTransfers: 3,
   /**
-   * The far unit is to decide crossings of the home unit `unit`. The body has DECIDE_HEADER_WORDS,
-   * then `count` items.
+   * Books or refuses cross-unit transfers that the originating unit `unit` has prepared. The body
+   * has DECIDE_HEADER_WORDS, then `count` items of DECIDE_ITEM_WORDS.
    */
   decide: 4,
   /**
-   * The home unit is to complete crossings to the far unit `unit`. The body has `count` items of
-   * COMPLETE_ITEM_WORDS, then amounts if the flag says so.
+   * Finishes this unit's cross-unit transfers as the unit `unit` has decided them. The body has
+   * `count` items of COMPLETE_ITEM_WORDS, then amounts if SubBatchFlag.amounts is set.
    */
   complete: 5,
   /**
-   * Pending transfers are to expire, ascending by deadline and timestamp, as the leader saw them:
-   * apply skips those that are resolved by then. The body has `count` items of EXPIRE_ITEM_WORDS.
+   * Expires the pending transfers that the leader found due, ordered by deadline and timestamp.
+   * Those that were resolved meanwhile are skipped. The body has `count` items of
+   * EXPIRE_ITEM_WORDS.
    */
   expire: 6,
   /**
-   * The leader tells its digest after an earlier entry, so that each replica can compare its own.
-   * This changes nothing. The body has COMPARE_WORDS; the count is 0.
+   * Carries the leader's execution digest after an earlier entry, for each replica to compare with
+   * its own. Changes no state. The body has COMPARE_WORDS, and the count is 0.
    */
   compare: 7,
   /**
-   * The unit is to seal an epoch (state/seals.ts), unless it has a seal of that one or of a later
-   * one. The body has SEAL_WORDS; the count is 1.
+   * Seals an epoch (snapshots the unit's balances), unless that or a later epoch is sealed already.
+   * The body has SEAL_WORDS, and the count is 1.
    */
   seal: 8,
   /**
-   * The audit log gets its next key. The machine only keeps its generation, which counts up from 0.
-   * The body has KEYS_WORDS; the count is 1.
+   * Rotates the audit log's signing key. The state machine keeps only the key's generation, which
+   * counts up from 0. The body has KEYS_WORDS, and the count is 1.
    */
   keys: 9,
   /**
-   * Gives accounts to waiting requests for the rest of this entry (state/priorities.ts). The body has
-   * `count` items of PRIORITY_ITEM_WORDS.
+   * Gives waiting requests priority on contended accounts until the end of this entry, to prevent
+   * starvation. The body has `count` items of PRIORITY_ITEM_WORDS.
    */
   priorities: 10,
-  /** Notes of this unit are to be erased. The body has `count` items of ERASURE_WORDS (note.ts). */
+  /** Erases transfer notes that this unit stores. The body has `count` items of ERASURE_WORDS. */
   eraseNotes: 11,
-  /** The unit is to adopt a horizon. The body has HORIZON_WORDS (horizon.ts); the count is 0. */
+  /** Adopts a new archive horizon. The body has HORIZON_WORDS, and the count is 0. */
   horizon: 12,
 } as const;
 
 export const SubBatchFlag = {
-  /** Each result is to tell both accounts' balances after its event. */
+  /** Each result includes both accounts' balances after its event. */
   balances: 1 << 0,
   /** The request's first event is `imported`, so all of its events must be. */
   imported: 1 << 1,
   /**
-   * The sub-batch has whole chains of transfers or accounts that touch more units than this one.
+   * The sub-batch consists of whole linked chains, of transfers or accounts, that also touch other
+   * units.
    */
   overUnits: 1 << 2,
   /**
-   * The accounts are spread ones that the unit of their slots has created: this unit gets its parts
-   * of them.
+   * Creates this unit's parts of spread (sharded) accounts, which the units that own their ids have
+   * created already.
    */
   parts: 1 << 3,
   /**
-   * The body ends with a u128 for each event, which counts for balancing transfers only. In a
-   * `complete` it is what the far unit has booked of one that balances both sides. For members of
-   * chains over units it is the gateway's guess in a `createTransfers`, and what was asked for in a
-   * `decide` (crossings/chain-amount.ts).
+   * The sub-batch has a u128 per event after its items and hints, used only for balancing
+   * transfers:
+   * - in a `complete`, what the deciding unit booked of a transfer that balances both sides;
+   * - in a `createTransfers`, the gateway's guess at the amount of a member of a multi-unit chain;
+   * - in a `decide`, the amount that the client requested for such a member.
    */
   amounts: 1 << 4,
   /**
-   * Gateways of the first release mark chains over units so that are longer than 4,096 members. The
-   * flag changes nothing.
+   * Ignored. Gateways of the first release set it on multi-unit chains of more than 4,096 members.
    */
   long: 1 << 5,
   /**
-   * The records of a `createTransfers` are followed by the words of HintWord. A `decide` has the
-   * same hints in its header and items. This needs RuleVersion.serializable.
+   * The sub-batch has ordering hints (HintWord): after the records of a `createTransfers`, or in
+   * the header and items of a `decide`. Needs RuleVersion.serializable.
    */
   hints: 1 << 6,
   /**
-   * The body of a `createTransfers` ends, after hints and amounts, with a note for each record that
-   * has the flag `noted`, in order. Without this such a record is refused with `reserved_flag`.
-   * A `decide` has no notes. Its flag makes the far unit adopt RuleVersion.notes first.
+   * A `createTransfers` ends with one transfer note for each record that has the flag `noted`, in
+   * order. Without this flag such a record is refused with `reserved_flag`. A `decide` carries no
+   * notes: there the flag only makes the deciding unit adopt RuleVersion.notes first.
    */
   notes: 1 << 7,
   /**
-   * A server of the unit has no memory for more accounts, so a `createAccounts` or `decide` refuses
-   * new ones. The unit's leader sets this, from RuleVersion.horizon on.
+   * A server of the unit has no memory for more accounts, so this `createAccounts` or `decide`
+   * refuses new ones. Set by the unit's leader, from RuleVersion.horizon on.
    */
   memoryFull: 1 << 8,
   /**
-   * A transfer of a `createTransfers` has a flag of RuleVersion.overdrawing. A leader of release 0.4.0
-   * whose unit has an older version adopts that one first.
+   * A transfer in this `createTransfers` has a flag that needs RuleVersion.overdrawing. A leader of
+   * release 0.4.0 raises its unit to that version first.
    */
   overdrawing: 1 << 9,
 } as const;
 
-/** A gateway gives these hints about the transfers of a sub-batch. */
+/**
+ * Word offsets of the ordering hints that a gateway adds to a sub-batch of transfers. Results
+ * depend on them.
+ */
 export const HintWord = {
-  /** This tells how long the request has waited (state/priorities.ts); 0: it is new. */
+  /**
+   * The request's priority ticket: a 16-bit time at which a unit first saw it. 0: the request is
+   * new.
+   */
   ticket: 0,
-  /** Every transfer or chain is expected to be refused in this way (doubt.ts), unless this is 0. */
+  /**
+   * The provisional refusal that each transfer or chain is sent to confirm (doubt.ts). 0 for an
+   * ordinary attempt.
+   */
   doubt: 1,
-  /** From here on each event has a word that tells what precedes it in its request (earlier.ts). */
+  /**
+   * Start of one word per event, which bounds what earlier, unfinished events of its request may do
+   * to its accounts (earlier.ts).
+   */
   earlier: 2,
 } as const;
 
-/** An item of `priorities` has an account's handle, and the turn as in EarmarkWord.turn. */
+/**
+ * Size in words of an item of a `priorities` sub-batch: an account handle, and the priority ticket
+ * of the request that gets the account.
+ */
 export const PRIORITY_ITEM_WORDS = 2;
 
-/** A `decide` begins with the sequence (u64) through which the home unit has completed all. */
+/**
+ * Size in words of the header of a `decide` sub-batch's body. It begins with the sequence (u64) up
+ * to which the originating unit has completed all its cross-unit transfers.
+ */
 export const DECIDE_HEADER_WORDS = 4;
-/** The home unit tells the epoch in which it asked. */
+/**
+ * Offset in a `decide` header of the originating unit's snapshot epoch when it sent the request.
+ */
 export const DECIDE_EPOCH_WORD = 2;
-/** This is HintWord.doubt. */
+/** Offset in a `decide` header of the provisional refusal that its chains are to confirm, or 0. */
 export const DECIDE_DOUBT_WORD = 3;
-/** The kind of a crossing tells what it brings to the far unit. */
+/** What a cross-unit operation (crossing) asks of the deciding (far) unit. */
 export const CrossingKind = {
   /**
-   * A new transfer whose amount a `reservation` has reserved. Rules before RuleVersion.serializable open
-   * these.
+   * A new transfer whose amount the originating unit holds as pending, by a `reservation` row.
+   * Opened only before RuleVersion.serializable.
    */
   transfer: 0,
   /**
-   * The home unit has posted or voided a pending transfer that had crossed, and the far unit does
-   * the same. From RuleVersion.serializable on only imports do; others go as a chain of one.
+   * The debit unit has posted or voided a cross-unit pending transfer, and the credit unit must
+   * follow. From RuleVersion.serializable on only imports use this kind; other posts and voids go
+   * as a chain of one.
    */
   resolution: 1,
   /**
-   * A pending transfer that had crossed has expired in its home unit. The record is its own, but
-   * for the timestamp, which is the expiry's.
+   * A cross-unit pending transfer has expired in its debit unit, and the credit unit must follow.
+   * The record is the pending transfer's, with the timestamp of the expiry.
    */
   expiry: 2,
-  /**
-   * The record is a member of a chain of transfers over units: all members come together, in order.
-   */
+  /** A transfer in a linked chain that spans units. All members are sent together, in order. */
   chain: 3,
   /**
-   * The record is a new transfer's, with the timestamp that it got where it started. The far unit
-   * tests it by all rules of its side. Its amount is earmarked (state/earmarks.ts), and no row tells
-   * of it. Before RuleVersion.serializable only imports and transfers that balance both sides did so.
+   * A new transfer, which the deciding unit checks against all rules of its side. The originating
+   * unit reserves the amount by an earmark, which has no row and shows in no balance. Before
+   * RuleVersion.serializable only imports and transfers that balance both sides used this kind.
    */
   earmarked: 4,
-  /** The record is a new account, which is a member of a chain over units. */
+  /** A new account in a linked chain that spans units. */
   account: 5,
 } as const;
 
 export const DECIDE_ITEM_WORDS = 4 + RECORD_WORDS;
 export const DecideItemWord = {
   sequence: 0,
-  /** The lowest 8 bits are a CrossingKind, the next 8 are OpenFlag, and the rest is the ticket. */
+  /**
+   * The CrossingKind in bits 0 to 7, OpenFlag bits in 8 to 15, and the request's priority ticket in
+   * 16 to 31.
+   */
   kind: 2,
-  /** This is as in HintWord. */
+  /**
+   * Bounds on what earlier, unfinished events of the same request may do to the transfer's accounts
+   * (earlier.ts).
+   */
   earlier: 3,
   record: 4,
 } as const;
 /**
- * An item of a `complete` has the sequence (u64), the far unit's status, and its epoch when it
- * answered.
+ * Size in words of an item of a `complete` sub-batch: the cross-unit transfer's sequence (u64), the
+ * deciding unit's status, and that unit's snapshot epoch when it answered.
  */
 export const COMPLETE_ITEM_WORDS = 4;
 export const COMPLETE_EPOCH_WORD = 3;
 /**
- * An item of an `expire` has the row timestamp of the pending transfer (u64), and two zero words.
+ * Size in words of an item of an `expire` sub-batch: the pending transfer's row timestamp (u64),
+ * and 2 zero words.
  */
 export const EXPIRE_ITEM_WORDS = 4;
-/** A `compare` has the index of an entry (u64), and both words of the leader's digest after it. */
+/**
+ * Size in words of a `compare` sub-batch's body: a log index (u64), and the leader's 64-bit
+ * execution digest after that entry.
+ */
 export const COMPARE_WORDS = 4;
-/** A `seal` has the epoch, and three zero words. */
+/** Size in words of a `seal` sub-batch's body: the epoch to snapshot, and 3 zero words. */
 export const SEAL_WORDS = 4;
 /**
- * A `keys` has the generation, the new public key (8 words), and a signature by the old key (16
- * words).
+ * Size in words of a `keys` sub-batch's body: the audit key's generation, the new public key (8
+ * words), and a signature by the old key (16 words).
  */
 export const KEYS_WORDS = 25;
 
-/** A request has at most this many events, and so has a sub-batch. */
+/** Maximum number of events (accounts or transfers) in a request, and in a sub-batch. */
 export const EVENTS_PER_REQUEST_MAX = 8_190;
 /**
- * An entry's payload takes further sub-batches up to this size. A full request of 8,190 records
+ * Size in bytes up to which sub-batches are added to a log entry. A full request of 8,190 records
  * fits, with both headers.
  */
 export const ENTRY_BYTES_FULL = 1 << 20;
 /**
- * An entry is longer than ENTRY_BYTES_FULL only where it has one sub-batch alone: the `decide` of a
- * chain of 8,190 members.
+ * Hard limit on a log entry's size in bytes. It leaves space for the largest single sub-batch: the
+ * `decide` of a chain of 8,190 members.
  */
 export const ENTRY_BYTES_MAX = 5 << 18;
 
-/** Results of accounts, transfers, decisions and completions share one form. */
+/** Size in words of an event's result. All kinds of events share one layout (ResultWord). */
 export const RESULT_WORDS = 8;
 export const ResultWord = {
   status: 0,
   /**
-   * With the status `exists` this is the original's timestamp. A transfer that crossed has the one
-   * at which it was reserved.
+   * The event's timestamp (u64, ns). With the status `exists` it is the original's. A cross-unit
+   * transfer has the time at which it was prepared.
    */
   timestamp: 1,
-  /** With ResultFlag.amount a u128 stands in place of the timestamp, unit and sequence. */
+  /**
+   * With ResultFlag.amount, a u128 that overlays the timestamp, the unit and the low word of the
+   * sequence.
+   */
   amount: 1,
   /**
-   * A crossing that was opened or completed names its far unit, a decision the home unit, and all
-   * others 0.
+   * The other unit, if the event opened, decided or completed a cross-unit transfer. Otherwise 0.
    */
   unit: 3,
-  /** This is the sequence (u64) of the crossing on its channel, or 0. */
+  /** Sequence (u64) of the cross-unit transfer among those between its two units, or 0. */
   sequence: 4,
   /**
-   * These are bits of ResultFlag. Where an amount hides the timestamp of an event that must be sent
-   * again, the high 16 are its ticket.
+   * ResultFlag bits. If an amount overlays the timestamp of an event that must be retried, the high
+   * 16 bits are its priority ticket.
    */
   flags: 6,
-  /** This is the unit's epoch after the event, or 0 if the event failed with its chain. */
+  /**
+   * The unit's snapshot epoch after the event. 0 if a later member of its chain failed and rolled
+   * it back.
+   */
   epoch: 7,
 } as const;
 export const ResultFlag = {
   debitBalances: 1 << 0,
   creditBalances: 1 << 1,
   /**
-   * A decision tells the amount that was booked, because the unit that asked can't know it. A
-   * balancing member of a chain that must be sent again tells the next guess.
+   * The result has an amount instead of a timestamp: what the deciding unit booked of a transfer
+   * that balances both sides, or the guess with which to retry a balancing chain member.
    */
   amount: 1 << 2,
 } as const;
 
-/** The four u128 are debits pending, debits posted, credits pending and credits posted. */
+/**
+ * Size in words of an account's 4 balances: debits pending, debits posted, credits pending and
+ * credits posted, a u128 each.
+ */
 export const BALANCES_WORDS = 16;
-/** A result with balances is followed by the debit account's, then by the credit account's. */
+/**
+ * Size in words of a result that is followed by the debit account's balances, and then the credit
+ * account's.
+ */
 export const RESULT_WITH_BALANCES_WORDS = RESULT_WORDS + 2 * BALANCES_WORDS;
 
-/** A transfer has the same form in memory and in the books. */
+/**
+ * Size in words of a transfer row: the record plus history links, kind and key. Memory and the
+ * unit's database use the same layout.
+ */
 export const TRANSFER_ROW_WORDS = 40;
 export const TransferRowWord = {
   record: 0,
   /**
-   * This is the row timestamp (u64) of the debit account's previous row in this unit; 0: there is
-   * none.
+   * Row timestamp (u64) of the debit account's previous row in this unit, or 0 if there is none.
    */
   previousDebit: 32,
   previousCredit: 34,
   /**
-   * The lowest 8 bits are a Leg, the next one is RowKindFlag.chained, 7 bits number the clearing
-   * account that the leg is on, from 0, and the high 16 name the other unit.
+   * The RowKind in bits 0 to 7, RowKindFlag.chained in bit 8, the number (from 0) of the row's
+   * clearing account in bits 9 to 15, and the other unit in bits 16 to 31.
    */
   kind: 36,
-  /** In a row that is stored by itself this is the CRC-32 of the 37 words before it. */
+  /**
+   * CRC-32 of the 37 preceding words, in a row that is stored individually rather than in a block
+   * of rows.
+   */
   crc: 37,
   /**
-   * In rows that a look-up or a scan gives this is a PendingState. In folds and in the machine's
-   * own rows it is 0.
+   * The transfer's PendingState, in rows that a look-up or scan returns. It is 0 in write batches
+   * and in the state machine's own rows.
    */
   pendingState: 37,
   /**
-   * The row is keyed by when this unit booked it (u64), so that rows ascend in the order of
-   * booking. An imported transfer has its own timestamp here; where newer rows were booked while it
-   * crossed, it has the next one after them. This differs from the record's timestamp only for
-   * crossings and expiries.
+   * The row's key (u64, ns): when this unit booked it, so rows ascend in booking order. An import
+   * has its given timestamp, or the next free one if newer rows were booked while it crossed units.
+   * Differs from the record's timestamp only for cross-unit transfers and expiries.
    */
   rowTimestamp: 38,
 } as const;
-/** A row that is stored by itself has all words but its key. */
+/**
+ * Number of words stored for a transfer row that is stored individually: all except its key, the
+ * row timestamp.
+ */
 export const TRANSFER_ROW_STORED_WORDS = 38;
 
+/**
+ * What a transfer row records: which sides of a transfer are in this unit, or a change of pending
+ * amounts.
+ */
 export const RowKind = {
-  /** The debit account and the credit account are in this unit. */
+  /** A transfer whose debit and credit accounts are both in this unit. */
   both: 0,
-  /** The debit account of a crossing is here, and a clearing account stands for the credit side. */
+  /** The debit side of a cross-unit transfer. A clearing account takes the credit. */
   debitSide: 1,
-  /** The credit account of a crossing is here, and a clearing account stands for the debit side. */
+  /** The credit side of a cross-unit transfer. A clearing account takes the debit. */
   creditSide: 2,
-  // Rows of the legs from `reservation` on are no transfers: they only move pending amounts, so that the
-  // rows alone tell the balances of any time. No look-up by id finds them (hasOwnId).
+  // The kinds from `reservation` on are not transfers. They only change pending amounts, so that
+  // the balances at any time can be computed from the rows alone. No look-up by id finds them.
   /**
-   * A crossing of the kind `transfer` is reserved: its amount becomes pending where it starts,
-   * against a clearing account.
+   * Reserves the amount of a cross-unit transfer as pending, against a clearing account, in the
+   * unit where it starts. Written only before RuleVersion.serializable.
    */
   reservation: 3,
   /**
-   * The far unit has refused a crossing, and what its `reservation` reserved is given back. The record is
-   * the same.
+   * Returns the amount of a `reservation` row after the deciding unit refused the transfer. Both
+   * rows have the same record.
    */
   release: 4,
-  /** A pending transfer has expired. The record is its own, with its own timestamp. */
+  /**
+   * The expiry of a pending transfer within one unit. The record is the pending transfer's,
+   * including its timestamp.
+   */
   expiry: 5,
   /**
-   * A pending transfer that had crossed has expired in its home unit, where a clearing account is
-   * on the credit side.
+   * The expiry of a cross-unit pending transfer in its debit unit. A clearing account is on the
+   * credit side.
    */
   debitSideExpiry: 6,
   /**
-   * A pending transfer that had crossed has expired in its far unit, where a clearing account is on
-   * the debit side.
+   * The expiry of a cross-unit pending transfer in its credit unit. A clearing account is on the
+   * debit side.
    */
   creditSideExpiry: 7,
 } as const;
 export const RowKindFlag = {
   /**
-   * No `reservation` went before the row, and its record has the timestamp that the transfer got where it
-   * started. All rows of chains over units have this flag, and so has the row of a single crossing
-   * in the unit where it started, unless its own flags tell that it had no hold (row-kind.ts).
+   * No `reservation` row preceded this row, and its record has the timestamp from the unit where
+   * the transfer started. Set on all rows of multi-unit chains. Also set on a single cross-unit
+   * transfer's row in its originating unit, unless it is imported or balances both sides, which
+   * never have a reservation.
    */
   chained: 1 << 8,
 } as const;
-/** The number of the leg's clearing account begins at this bit of TransferRowWord.leg. */
+/** Bit position of the clearing account's number in a transfer row's `TransferRowWord.kind`. */
 export const CLEARING_NUMBER_SHIFT = 9;
-/**
- * A ledger has at most this many clearing accounts for each other unit. This must be a power of
- * two.
- */
+/** Maximum number of clearing accounts per ledger and other unit. Must be a power of two. */
 export const CLEARING_ACCOUNTS_MAX = 128;
 
-/** Only pending transfers have a state other than `none`. */
+/** What has become of a pending transfer. All other transfers have the state `none`. */
 export const PendingState = { none: 0, pending: 1, posted: 2, voided: 3, expired: 4 } as const;
 export type PendingState = (typeof PendingState)[keyof typeof PendingState];
 
@@ -512,21 +588,19 @@ export const ACCOUNT_ROW_WORDS = 36;
 export const AccountRowWord = {
   record: 0,
   /**
-   * This is the row timestamp (u64) of the account's latest transfer in this unit; 0: there is
-   * none.
+   * Row timestamp (u64) of the account's latest transfer row in this unit, or 0 if there is none.
    */
   latestTransfer: 32,
   transferCount: 34,
   /**
-   * Accounts are numbered from 0 in the order of their creation in the unit. Their rowid in the
-   * books is one more.
+   * The account's index in its unit, from 0 in order of creation. Its SQLite rowid is this plus 1.
    */
   handle: 35,
 } as const;
 
 /**
- * Every 64th row of an account leaves its balances in the sparse history. Of an account with the
- * flag `history` every row does.
+ * Number of an account's transfer rows between two snapshots of its balances (HISTORY rows). An
+ * account with the flag `history` gets a snapshot for every row.
  */
 export const HISTORY_EVERY = 64;
 export const HISTORY_ROW_WORDS = 4 + BALANCES_WORDS;
@@ -537,145 +611,181 @@ export const HistoryRowWord = {
 } as const;
 
 /**
- * A pending transfer has one row from when it was booked, and another from when it was resolved.
- * The last one counts.
+ * Size in words of a PENDING row, which records a pending transfer's state. One is written when the
+ * transfer is booked, and a second, which supersedes it, when it is resolved.
  */
 export const PENDING_ROW_WORDS = 8;
 export const PendingRowWord = {
-  /** This is the row timestamp of the pending transfer. */
+  /** Row timestamp (u64) of the pending transfer. */
   timestamp: 0,
-  /** This is a PendingState, and the word after it is 0. */
+  /** A PendingState, followed by a zero word. */
   state: 2,
-  /** The transfer expires at this time (u64, ns); 0: never. */
+  /** Time (u64, ns) at which the transfer expires. 0: never. */
   deadline: 4,
-  /** This is the row timestamp (u64) of what resolved the transfer; 0 while it is pending. */
+  /**
+   * Row timestamp (u64) of the post, void or expiry that resolved the transfer. 0 while it is
+   * pending.
+   */
   resolved: 6,
 } as const;
 
-/** The machine is loaded with a row for each pending transfer that is to expire. */
+/**
+ * Size in words of a TIMEOUT row. At startup the state machine loads one for each pending transfer
+ * that has a deadline.
+ */
 export const TIMEOUT_ROW_WORDS = 4;
 export const TimeoutRowWord = {
-  /** This is the row timestamp of the pending transfer. */
+  /** Row timestamp (u64) of the pending transfer. */
   timestamp: 0,
   deadline: 2,
 } as const;
 
 /**
- * Balancing transfers, posts and voids may book another amount than was asked for. These rows keep
- * that one.
+ * Size in words of a REQUESTED row, which keeps the amount that the client sent when a balancing
+ * transfer, post or void booked a different one.
  */
 export const REQUESTED_ROW_WORDS = 8;
 export const RequestedRowWord = {
   /**
-   * This is the row timestamp of the transfer, or of its `reservation` if it had one. The two words after
-   * it are 0.
+   * Row timestamp (u64) of the transfer, or of its `reservation` row if it had one. Followed by 2
+   * zero words.
    */
   timestamp: 0,
   amount: 4,
 } as const;
 
-/** An id is burnt if its transfer failed with a transient status: it can never succeed later. */
+/**
+ * Size in words of a failed id's row: a tombstone for a transfer that failed for a transient
+ * reason, so that a retry can never succeed.
+ */
 export const FAILED_ID_ROW_WORDS = 8;
 export const FailedIdRowWord = { id: 0, timestamp: 4 } as const;
 
-/** The home unit has a row for each of its open crossings. */
+/**
+ * Size in words of an OPEN row, which the originating unit keeps for each cross-unit transfer
+ * (crossing) from prepare to complete.
+ */
 export const OPEN_ROW_WORDS = 14 + RECORD_WORDS;
 export const OpenRowWord = {
   farUnit: 0,
-  /** The CrossingKind is in the low 16 bits, the bits of OpenFlag are in the high ones. */
+  /** The CrossingKind in the low 16 bits, and OpenFlag bits in the high 16. */
   kindAndFlags: 1,
   sequence: 2,
-  /** The far unit gets this record (CrossingKind). */
+  /** The transfer or account record that is sent to the deciding unit. */
   record: 4,
   /**
-   * If another unit has asked this one to decide the chain, these are that unit and its sequence
-   * (u64). Else they are 0.
+   * The previous unit on a multi-unit chain's route, which waits for this unit's decision. 0 if the
+   * crossing started here.
    */
   askedBy: 36,
   /**
-   * This numbers the clearing account, from 0, that stands here for the other unit's side of a new
+   * Number (from 0) of the local clearing account that represents the other unit's side of a new
    * transfer.
    */
   clearing: 37,
+  /** Sequence (u64) under which the previous unit on the chain's route sent this member, or 0. */
   askedSequence: 38,
   /**
-   * A resolution tells what was reserved here, until the far unit has followed. In a chain the
-   * amount stays pending until the chain is decided; it is 0 where the unit has no side of the
+   * For a post, void or expiry: the amount (u128) that the pending transfer reserved here. In a
+   * chain it stays pending until the chain is decided, and is 0 if this unit has no side of the
    * pending transfer.
    */
   released: 40,
-  /** An earmarked transfer, or a balancing member of a chain, tells what was asked for. */
+  /**
+   * For an earmarked (reserved) transfer or a balancing chain member: the amount (u128) that the
+   * client requested. Shares its words with `released`.
+   */
   requested: 40,
-  /** This unit opened the crossing at this time (u64, ns). */
+  /** Time (u64, ns) at which this unit opened the cross-unit transfer. */
   openedAt: 44,
 } as const;
 export const OpenFlag = {
   balances: 1 << 0,
-  /** Earlier events of its request were unfinished, so the far unit needs its hints. */
+  /**
+   * Earlier events of the same request were unfinished, so the deciding unit needs this transfer's
+   * ordering hints.
+   */
   follows: 1 << 1,
-  /** The chain only goes round to confirm a refusal (doubt.ts), and is never booked. */
+  /** The chain visits its units only to confirm a provisional refusal, and is never booked. */
   doomed: 1 << 2,
-  /** The member of a doomed chain has earmarked nothing here. */
+  /** This member of a chain that only confirms a refusal has reserved no money in this unit. */
   noMoney: 1 << 3,
-  /** The member of a doomed chain does not even claim its id here. */
+  /** This member of a chain that only confirms a refusal has not locked its id in this unit. */
   noId: 1 << 4,
-  /** The record has the ledger of this unit's account, which is not the one that was asked for. */
+  /**
+   * The record's ledger was replaced by that of this unit's account, which differs from the
+   * requested one. The next unit uses it to choose between the two ledger refusals.
+   */
   otherLedger: 1 << 5,
-  /** The member's amount is less than this unit's side allows: the other side must explain it. */
+  /**
+   * A balancing chain member's amount is below what this unit's side allows, so the unit of the
+   * other side must verify that its own side causes the cap.
+   */
   guessed: 1 << 6,
-  /** What an expiry has freed counts as undecided until the far unit has followed. */
+  /**
+   * An expiry that the other unit has not applied yet. The money that it freed counts as undecided
+   * until then.
+   */
   untold: 1 << 7,
 } as const;
 /**
- * In memory an open row is followed by the words of HintWord, for the leader to send along. They
- * decide nothing in this unit, and are lost with a restart.
+ * Size in words of an open cross-unit transfer in memory: its OPEN row, then the ordering hints
+ * (HintWord) that the leader forwards with it. The hints affect no result in this unit, and are
+ * lost in a restart.
  */
 export const OPEN_HINTED_WORDS = OPEN_ROW_WORDS + 3;
 
-/** The far unit keeps each decision until the home unit has acknowledged its sequence. */
+/**
+ * Size in words of a DECISION row. The deciding unit keeps one for each cross-unit transfer until
+ * the originating unit acknowledges it, so that a repeated request gets the same answer.
+ */
 export const DECISION_ROW_WORDS = 12;
 export const DecisionRowWord = {
   homeUnit: 0,
   status: 1,
   sequence: 2,
-  /**
-   * The far unit decided at this time (u64, ns). If it booked anything this is the row's timestamp.
-   */
+  /** Time (u64, ns) of the decision. If it booked a single transfer, the timestamp of that row. */
   timestamp: 4,
-  /** This is a CrossingKind, and the word after it is 0. */
+  /** A CrossingKind, followed by a zero word. */
   kind: 6,
-  /** The amount that a transfer which balances both sides has booked; 0 for all others. */
+  /** The amount (u128) booked by a transfer that balances both sides. 0 for all other transfers. */
   amount: 8,
 } as const;
 
-/** Each of two units has a row for its own part of the channel between them. */
+/**
+ * Size in words of a CHANNEL row: this unit's sequence counters for cross-unit transfers to and
+ * from one other unit.
+ */
 export const CHANNEL_ROW_WORDS = 8;
 export const ChannelRowWord = {
   otherUnit: 0,
-  /** This is the last sequence that this unit gave out as a home unit. */
+  /** The last sequence (u64) that this unit assigned to a transfer to the other unit. */
   lastSequence: 2,
-  /** As a far unit this one has forgotten its decisions through this sequence. */
+  /**
+   * The sequence (u64) up to which this unit has discarded its decisions on transfers from the
+   * other unit.
+   */
   forgottenThrough: 4,
   /**
-   * This many (u64) of the sequences given out were for crossings that no row tells of: members of
-   * chains, and the kind `earmarked`.
+   * Number (u64) of assigned sequences whose crossings wrote no row when they opened: chain members
+   * and the kind `earmarked`.
    */
   chained: 6,
 } as const;
 
 /**
- * A total is the sum over all accounts of one ledger and code, or over the clearing accounts for
- * one other unit. Its four numbers are u160, because many u128 add up.
+ * Size in words of a TOTAL row: the summed balances of all accounts with one ledger and code, or of
+ * a ledger's clearing accounts for one other unit. Each sum is a u160, because it adds many u128.
  */
 export const TOTAL_ROW_WORDS = 24;
 export const TotalRowWord = {
   ledger: 0,
   /**
-   * The code is in the low 16 bits. The high ones name the other unit of clearing accounts, and are
-   * 0 for all others.
+   * The account code in the low 16 bits. The high 16 are the other unit for clearing accounts, and
+   * otherwise 0.
    */
   codeAndUnit: 1,
-  /** This many accounts are in the total. The word after it is 0. */
+  /** Number of accounts in the total, followed by a zero word. */
   accounts: 2,
   debitsPending: 4,
   debitsPosted: 9,
@@ -684,59 +794,68 @@ export const TotalRowWord = {
 } as const;
 
 /**
- * A seal is what a unit keeps of one moment: a header, TOTAL rows by ledger, unit and code, OPEN
- * rows, DECISION rows of what the home units may not have completed, and zeros up to a whole number
- * of SEAL_PART_WORDS.
+ * Size in words of the header of a seal, a unit's snapshot at an epoch. The header is followed by
+ * TOTAL rows (sorted by ledger, unit and code), OPEN rows, DECISION rows that the originating units
+ * may not have completed, and zeros up to a multiple of SEAL_CHUNK_WORDS.
  */
 export const SEAL_HEADER_WORDS = 12;
 export const SealWord = {
   epoch: 0,
-  /** This was the unit's epoch before: the seal is that of all epochs after it too. */
+  /**
+   * The epoch of the unit's previous seal. This seal serves for every epoch after that one, up to
+   * its own.
+   */
   after: 1,
-  /** The seal was made in the entry of this index (u64). */
+  /** Log index (u64) of the entry that made the seal. */
   index: 2,
-  /** The seal has all that has a lower timestamp (u64, ns), and nothing else. */
+  /** Time (u64, ns) of the seal. It includes exactly the events with a lower timestamp. */
   timestamp: 4,
   totalCount: 6,
   openCount: 7,
   decisionCount: 8,
 } as const;
-/** The books cut a seal into rows of one length. */
+/** Size in words of the fixed-length chunks in which an epoch seal (balance snapshot) is stored. */
 export const SEAL_PART_WORDS = 60;
 export const SEAL_ROW_WORDS = 4 + SEAL_PART_WORDS;
 export const SealRowWord = {
   epoch: 0,
   parts: 1,
-  /** Parts are numbered (u64) from 0. */
+  /** Index (u64) of this chunk within its seal, from 0. */
   part: 2,
   words: 4,
 } as const;
-/** Each unit keeps so many of its newest seals. */
+/** Number of most recent epoch seals (balance snapshots) that each unit keeps. */
 export const SEALS_KEPT = 16;
 
 /**
- * An event row tells the audit log what changed the unit's state and left no transfer row. Events
- * are numbered from 1 without a gap. What is longer than one body goes on in the bodies of the
+ * Size in words of an EVENT row, which passes to the audit log a state change that has no transfer
+ * row. Rows are numbered from 1 without gaps. Content longer than one body continues in the
  * following rows.
  */
 export const EVENT_ROW_WORDS = 40;
 export const EventRowWord = {
   sequence: 0,
-  /**
-   * This is the row timestamp (u64) of the newest transfer row before the event; 0: there was none.
-   */
+  /** Row timestamp (u64) of the newest transfer row before the event, or 0 if there is none. */
   rowTimestamp: 2,
-  /** This is a RECORD_KIND of audit-layout.ts. */
+  /** The kind of audit record (RECORD_KIND) that the event becomes. */
   kind: 4,
-  /** The leg of a remainder is as in TransferRowWord; all other events have 0. */
+  /**
+   * For a `remainder` (the unposted rest of a pending transfer), the post's `TransferRowWord.kind`.
+   * 0 for all other events.
+   */
   leg: 5,
-  /** The event has `parts` rows, and this one is number `part`, from 0. */
+  /** Number of rows that the event occupies. */
   parts: 6,
+  /** Index of this row among its event's rows, from 0. */
   part: 7,
-  /** The body has the BODY_WORDS of audit-layout.ts, as in the record, but without hashes. */
+  /**
+   * Start of the audit record's body (BODY_WORDS words), without the hashes that the audit log
+   * adds.
+   */
   body: 8,
 } as const;
 
+/** Number of hash slots, which map account ids to units. */
 export const SLOT_COUNT = 1_024;
-/** Units are numbered from 1, because 0 is the registry. */
+/** The highest unit number. Units are numbered from 1, because 0 is the cluster registry. */
 export const UNIT_MAX = 65_535;

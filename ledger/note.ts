@@ -1,14 +1,14 @@
 /**
- * A note says what a transfer was for. It is stored once, in the unit that gave the transfer its
- * timestamp, and by the entry that did so (state/notes.ts). Rows and crossings only have the flag
- * `noted`, so readers find a note by the transfer's id and timestamp.
+ * Transfer notes (remittance information). A note is stored once, by the unit and the entry that
+ * gave the transfer its timestamp (state/notes.ts). Rows and cross-unit messages carry only the
+ * flag `noted`, so readers find a note by the transfer's id and timestamp.
  *
- * The audit log gets the head of a note, with a hash over a random nonce and the content. Erasure
- * deletes nonce and content. Every proof still holds then, and no guess can be tested against the
- * hash.
+ * The audit log gets only the note's header, with a hash over a random nonce and the content.
+ * Erasure deletes nonce and content. Every proof still holds then, and no guess at the content can
+ * be tested against the hash.
  *
- * Notes have one packed form in requests, log entries, folds and answers: a head, and then nonce and
- * content unless the note is erased. They lie one after the other, and `noteEnd` leads to the next.
+ * Requests, log entries, write batches and responses use one packed form: the header, then nonce
+ * and content unless the note is erased. Notes are concatenated, and `noteEnd` finds the next.
  */
 
 import { hash } from 'node:crypto';
@@ -18,65 +18,75 @@ import { TransferFlag, WORD_BYTES } from './layout.ts';
 
 export const NoteWord = {
   /**
-   * Id, timestamp and ledger are 0 until the note is stored. Then they are the transfer's, but the
-   * ledger stays 0 for a post or void that was sent without one.
+   * The transfer's id. Id, timestamp and ledger are 0 until the note is stored, and the ledger
+   * stays 0 for a post or void that was sent without one.
    */
   id: 0,
   timestamp: 4,
   ledger: 6,
-  /** This is a date as the decimal number YYYYMMDD, or 0. */
+  /** The value date as the decimal number YYYYMMDD, or 0 for none. */
   valueDay: 7,
   contentBytes: 8,
-  /** This is SHA-256 over nonce and content. The body of the audit record ends with it. */
+  /** SHA-256 of the nonce and the content. The last field that the audit record includes. */
   hash: 9,
-  /** This is a NoteForm. */
+  /** A NoteForm. */
   form: 17,
-  /** This is the sequence (u64) of the note's EVENT row. */
+  /** Sequence (u64) of the EVENT row that records the note for the audit log. */
   sequence: 18,
   nonce: 20,
   /**
-   * The content is a `Note` of ledger.proto without `value_day`: its fields in the order of their
-   * numbers, and metadata in the order of the keys' bytes. Zeros fill the last word.
+   * The protobuf `Note` of ledger.proto without `value_day`, in canonical form: fields by number,
+   * and metadata by key bytes. Zeros pad the last word.
    */
   content: 24,
 } as const;
 export const NoteForm = {
   whole: 0,
-  /** The head of a note whose nonce and content are gone. */
+  /** Only the header of a transfer note: its nonce and content were erased. */
   erased: 1,
   /**
-   * Not a note, but the order to erase all earlier ones with this id and timestamp. Only folds have
-   * these. They begin with the body of their audit record, and have a sequence.
+   * An instruction to erase all earlier notes with this id and timestamp, found only in write
+   * batches. It begins with the body of its audit record, and has a sequence.
    */
   erasure: 2,
-  /** A head that stands for a note behind the horizon. Only reads and backups have these. */
+  /** A header that is a placeholder for an archived note. Found only in reads and backups. */
   archived: 3,
 } as const;
 export const NOTE_BODY_WORDS = NoteWord.form;
 export const NOTE_HEAD_WORDS = NoteWord.nonce;
 export const NONCE_BYTES = 16;
-/** The texts of a note have at most 1,024 bytes, and their tags and lengths need the rest. */
+/**
+ * Maximum size of a transfer note's encoded content: up to 1,024 bytes of text, plus protobuf tags
+ * and lengths.
+ */
 export const NOTE_CONTENT_BYTES_MAX = 1_152;
 
 /**
- * An erasure begins as a note does, with id, timestamp and ledger. This is both an item of
- * `eraseNotes`, and the body of the audit record.
+ * Size in words of a request to erase a transfer note: the transfer's id, timestamp and ledger, and
+ * an ErasureReason. It is an item of `eraseNotes`, and begins the audit record's body.
  */
 export const ERASURE_WORDS = 8;
 export const ERASURE_REASON_WORD = 7;
-/** In the audit record and in a fold, the time (u64) of the erasure follows. */
+/**
+ * Offset of the time (u64, ns) at which a note was erased, in the erasure's audit record and write
+ * batch.
+ */
 export const ERASURE_TIME_WORD = 8;
 export const ErasureReason = {
   asked: 0,
-  /** The transfer began here, and another unit has refused it or made it give way. */
+  /**
+   * The note's transfer started in this unit but was never booked, because another unit refused it
+   * or made it abort.
+   */
   notBooked: 1,
   /**
-   * A user has asked to erase notes of other units. Earlier attempts at their transfers may have
-   * brought the texts into this unit's log. The erasure names no transfer: its other words are 0.
+   * A user erased notes in other units, whose text earlier attempts at their transfers may have
+   * left in this unit's log. Such an erasure names no transfer: its other words are 0.
    */
   elsewhere: 2,
 } as const;
 
+/** The flag `noted` (the transfer has a note), as a bit of a record's `codeAndFlags` word. */
 export const NOTED = TransferFlag.noted << 16;
 
 export function isNoted(records: Uint32Array, at: number): boolean {
@@ -87,29 +97,35 @@ export function isErased(notes: Uint32Array, at: number): boolean {
   return notes[at + NoteWord.form] !== NoteForm.whole;
 }
 
-/** A note that is not erased takes so many words. */
+/** Returns the size in words of an unerased transfer note with `contentBytes` of content. */
 export function noteWords(contentBytes: number): number {
   return NoteWord.content + Math.ceil(contentBytes / WORD_BYTES);
 }
 
-/** Returns where the note after the one at `at` begins. */
+/** Returns the offset just after the packed transfer note at `at`, where the next one begins. */
 export function noteEnd(notes: Uint32Array, at: number): number {
   if (isErased(notes, at)) return at + NOTE_HEAD_WORDS;
   return at + noteWords(notes[at + NoteWord.contentBytes]!);
 }
 
-/** The result is a view of `notes`. The note must not be erased. */
+/** Returns a view of the encoded content of the transfer note at `at`, which must not be erased. */
 export function contentOf(notes: Uint32Array, at: number): Uint8Array {
   return bytesAt(notes, at + NoteWord.content, notes[at + NoteWord.contentBytes]!);
 }
 
-/** Gives id and timestamp of a note or an erasure as a key of maps: their 24 bytes as Latin-1. */
+/**
+ * Returns a map key for the transfer note or erasure at `at`: the 24 bytes of its id and timestamp,
+ * as Latin-1.
+ */
 export function noteKey(words: Uint32Array, at: number): string {
   const from = words.byteOffset + at * WORD_BYTES;
   return Buffer.from(words.buffer, from, NoteWord.ledger * WORD_BYTES).toString('latin1');
 }
 
-/** Writes the hash of a note that has its length, nonce and content. */
+/**
+ * Computes and stores the hash of the transfer note at `at`, whose length, nonce and content are
+ * set.
+ */
 export function writeNoteHash(notes: Uint32Array, at: number): void {
   const digest = digestOf(notes, at);
   for (let word = 0; word < HASH_BYTES / WORD_BYTES; word += 1) {
@@ -117,7 +133,7 @@ export function writeNoteHash(notes: Uint32Array, at: number): void {
   }
 }
 
-/** True if nonce and content are those that the head was made for. */
+/** Whether the nonce and content of the transfer note at `at` match the hash in its header. */
 export function fitsHash(notes: Uint32Array, at: number): boolean {
   const digest = digestOf(notes, at);
   for (let word = 0; word < HASH_BYTES / WORD_BYTES; word += 1) {
@@ -126,7 +142,10 @@ export function fitsHash(notes: Uint32Array, at: number): boolean {
   return true;
 }
 
-/** Returns the UTF-8 of the reference, which is empty if the note has none or is erased. */
+/**
+ * Returns the UTF-8 bytes of a transfer note's `reference` field. Empty if it has none or is
+ * erased.
+ */
 export function referenceOf(notes: Uint32Array, at: number): Uint8Array {
   const content = isErased(notes, at) ? NO_BYTES : contentOf(notes, at);
   if (content[0] !== REFERENCE_TAG) return NO_BYTES;
@@ -138,7 +157,10 @@ export function referenceOf(notes: Uint32Array, at: number): Uint8Array {
 const NO_BYTES = new Uint8Array(0);
 const REFERENCE_TAG = 0x0a;
 
-/** A digest as text costs a third of one in a buffer of its own. */
+/**
+ * Returns SHA-256 of a note's nonce and content as a binary string, which costs a third as much as
+ * a Buffer.
+ */
 function digestOf(notes: Uint32Array, at: number): string {
   const length = NONCE_BYTES + notes[at + NoteWord.contentBytes]!;
   return hash('sha256', bytesAt(notes, at + NoteWord.nonce, length), 'binary');

@@ -1,19 +1,23 @@
 import { type AccountHandle, NO_ACCOUNT } from './handle.ts';
 /**
- * An event's result says this besides its status. A machine has one Outcome, and resets it for
- * every event.
+ * The fields of the current event's result, apart from its status. One instance is reset and reused
+ * for every event.
  */
 export class Outcome {
-  /** Both words are signed integers (EventTime). */
+  /** Low word of the result's timestamp (ns). Both words are held as signed 32-bit integers. */
   timestampLo = 0;
   timestampHi = 0;
-  /** A step of a crossing has the other unit and a sequence; for all else both are 0. */
+  /** The other unit, if the event is a step of a cross-unit transfer. Otherwise 0. */
   unit = 0;
+  /** The cross-unit transfer's sequence number, or 0 if the event is not a step of one. */
   sequence = 0;
-  /** The result may show the balances of these accounts. */
+  /** The debit account whose balances the result may include, or NO_ACCOUNT. */
   debit: AccountHandle = NO_ACCOUNT;
   credit: AccountHandle = NO_ACCOUNT;
-  /** A decision tells what was booked where the unit that asked can't know it. */
+  /**
+   * An amount (u128) for the result: what the deciding unit booked of a transfer that balances both
+   * sides, or the next guess for a balancing chain member. Null: none.
+   */
   amount: Uint32Array | null = null;
 
   reset(timestampLo: number, timestampHi: number): void {
@@ -26,7 +30,7 @@ export class Outcome {
     this.amount = null;
   }
 
-  /** Takes the timestamp that stands at `at`, in place of the event's own. */
+  /** Replaces the result's timestamp with the u64 at `at`. */
   takeTimestamp(words: Uint32Array, at: number): void {
     this.timestampLo = words[at]! | 0;
     this.timestampHi = words[at + 1]! | 0;

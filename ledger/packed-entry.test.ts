@@ -40,7 +40,7 @@ const subBatch = fc.oneof(
   fc.constant(sealSubBatch(3)),
 );
 
-it('gives every entry back as it was, whatever the unpacker has held before', () => {
+it("restores every entry exactly, whatever the unpacker's buffer held before", () => {
   const unpacker = new EntryUnpacker();
   fc.assert(
     fc.property(fc.array(subBatch, { maxLength: 5 }), (subBatches) => {
@@ -63,7 +63,7 @@ it('takes a mask and four words for a further transfer that differs in four', ()
   expect(packEntry(payments(101)).length - packEntry(payments(1)).length).toBe(100 * 20);
 });
 
-it('leaves the rules where every release looks for them', () => {
+it('keeps the rule version where every release reads it', () => {
   expect(ruleVersionOf(packEntry(payments(3)))).toBe(RuleVersion.last);
 });
 

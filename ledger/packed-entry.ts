@@ -15,20 +15,25 @@ import {
 } from './layout.ts';
 import { copyRecord, copyWords } from './words.ts';
 
-// Most words of a record are zeros, or the same as in the record before. A leader leaves them out
-// once, and the lines, logs and caches of all replicas carry a sixth to a third of the bytes.
+// Delta compression of log entries. Most words of a record are zero or repeat the previous record.
+// The leader drops them once, so that network, logs and caches carry a sixth to a third of the
+// bytes.
 //
-// A packed entry is the plain one with three changes. Its count of sub-batches has the bit PACKED.
-// The number of its plain words follows its header. Each record is a mask, whose bit i says that
-// word i differs from the entry's record before, and then those words. Zeros precede the first.
+// A packed entry differs from the uncompressed one in three ways:
+// - its count of sub-batches has the bit PACKED;
+// - its uncompressed length in words follows the header;
+// - each record is a mask, whose bit i is set if word i differs from the previous record, followed
+//   by those words. The first record is compared with zeros.
 
 const PACKED = 1 << 31;
 const PLAIN_WORDS_AT = ENTRY_HEADER_WORDS;
 const BODY_AT = PLAIN_WORDS_AT + 1;
-/** This is never written. */
+/** An all-zero record, against which the first record is delta-encoded. Read-only. */
 const NO_RECORD = new Uint32Array(RECORD_WORDS);
 
-/** Gives the entry as it is if packing would not make it shorter. It must be well formed. */
+/**
+ * Compresses a well-formed log entry. Returns `payload` itself if that would not make it shorter.
+ */
 export function packEntry(payload: Uint8Array): Uint8Array {
   const plain = asEntryWords(payload);
   const starts = recordStarts(plain);
@@ -67,11 +72,14 @@ function writeBody(plain: Uint32Array, starts: number[], masks: Int32Array, pack
   packed.set(plain.subarray(from), to);
 }
 
-/** Gives entries of either form their plain one, in memory that stays in the processor's cache. */
+/** Decompresses log entries into one reused buffer, which stays in the CPU cache. */
 export class EntryUnpacker {
   #room = new Uint32Array(0);
 
-  /** The result is good until the next call. Throws MalformedEntryError on any misfit. */
+  /**
+   * Returns the uncompressed words of a packed or uncompressed entry, valid until the next call.
+   * Throws MalformedEntryError if the packing is invalid.
+   */
   wordsOf(payload: Uint8Array): Uint32Array {
     const packed = asEntryWords(payload);
     if (((packed[EntryWord.subBatchCount] ?? 0) & PACKED) === 0) return packed;
@@ -105,7 +113,7 @@ function unpackBody(packed: Uint32Array, plain: Uint32Array): void {
       before = start;
       to += RECORD_WORDS;
     }
-    // Notes and the items of a Complete are not packed.
+    // Copy the rest of the sub-batch, such as notes or `complete` items, which is not compressed.
     if (to < end) plain.set(packed.subarray(from, from + end - to), to);
     from += end - to;
     to = end;
@@ -113,7 +121,10 @@ function unpackBody(packed: Uint32Array, plain: Uint32Array): void {
   if (from !== packed.length) misfit();
 }
 
-/** A sub-batch of so many words has `count` records, `stride` apart, from its word `first` on. */
+/**
+ * Where the records are in a sub-batch that is `words` long: `count` of them, `stride` words apart,
+ * from word `first`.
+ */
 interface Records {
   readonly words: number;
   readonly count: number;
@@ -144,7 +155,10 @@ function recordStarts(plain: Uint32Array): number[] {
   return starts;
 }
 
-/** No branch depends on the words, for the processor could not foresee it. */
+/**
+ * Returns a mask whose bit i is set if word i of the two records differs. Branch-free, because the
+ * CPU could not predict the branches.
+ */
 function differences(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): number {
   let mask = 0;
   for (let word = 0; word < RECORD_WORDS; word += 1) {

@@ -8,48 +8,59 @@ import {
   TransferRowWord,
 } from './layout.ts';
 
+/** Returns the RowKind of the transfer row at `at`. */
 export function rowKindOf(rows: Uint32Array, at = 0): number {
   return rows[at + TransferRowWord.kind]! & 0xff;
 }
 
-/** The row has RowKindFlag.chained. */
+/**
+ * Whether the transfer row has RowKindFlag.chained: it belongs to a multi-unit chain, or to a
+ * cross-unit transfer that started here without a `reservation` row.
+ */
 export function isChained(rows: Uint32Array, at = 0): boolean {
   return (rows[at + TransferRowWord.kind]! & RowKindFlag.chained) !== 0;
 }
 
-/** A crossing's row names the other unit, and all others 0. */
+/** Returns the other unit of a cross-unit transfer's row, or 0 for a local row. */
 export function otherUnitOf(rows: Uint32Array, at = 0): number {
   return rows[at + TransferRowWord.kind]! >>> 16;
 }
 
-/** The clearing accounts of one ledger and other unit are numbered from 0. */
+/**
+ * Returns the number (from 0) of a cross-unit row's clearing account, among those for its ledger
+ * and other unit.
+ */
 export function clearingOf(rows: Uint32Array, at = 0): number {
   return (rows[at + TransferRowWord.kind]! >>> CLEARING_NUMBER_SHIFT) & (CLEARING_ACCOUNTS_MAX - 1);
 }
 
-/** Makes the leg of a row that is on that clearing account. */
+/** Packs a RowKind and a clearing account's number into the low half of `TransferRowWord.kind`. */
 export function rowKindOn(leg: number, clearing: number): number {
   return leg | (clearing << CLEARING_NUMBER_SHIFT);
 }
 
-/** The row books a transfer. Rows of the other legs only move pending amounts. */
+/**
+ * Whether the row books a transfer, as opposed to a reservation, release or expiry, which only
+ * change pending amounts.
+ */
 export function isTransfer(rows: Uint32Array, at = 0): boolean {
   return rowKindOf(rows, at) <= RowKind.creditSide;
 }
 
-/** The record is that of a post or a void. */
+/** Whether the transfer record at `at` posts or voids a pending transfer. */
 export function resolves(records: Uint32Array, at = 0): boolean {
   return hasFlag(records, at, RESOLVING);
 }
 
-/** The row books a post or a void. */
+/** Whether the transfer row at `at` books a post or a void. */
 export function resolvesPending(rows: Uint32Array, at = 0): boolean {
   return resolves(rows, at) && isTransfer(rows, at);
 }
 
 /**
- * The row is found by its transfer's id. That of the far side of a post or void is not: the far
- * unit can't refuse it, whatever else a client has used the id for there.
+ * Whether the row is indexed under its transfer's id. The credit side of a cross-unit post or void
+ * is not, because that unit can't refuse it even if a client has used the id there for something
+ * else.
  */
 export function hasOwnId(rows: Uint32Array, at = 0): boolean {
   return (
@@ -66,16 +77,17 @@ export function isExpiry(rows: Uint32Array, at = 0): boolean {
 }
 
 /**
- * A crossing starts in the unit of its debit account, which is its home. Where the credit side is
- * balanced the crossing starts there, because only that side knows the amount. `records` are
- * transfer records or rows.
+ * Whether a cross-unit transfer starts in its credit account's unit instead of its debit account's.
+ * It does with `balancingCredit`, because only that unit knows the amount. Accepts records and
+ * rows.
  */
 export function startsAtCredit(records: Uint32Array, at = 0): boolean {
   return hasFlag(records, at, TransferFlag.balancingCredit);
 }
 
 /**
- * A new transfer of this kind had no `reservation` by any rules. Posts and voids must not be asked for.
+ * Whether a new cross-unit transfer is reserved by an earmark, without a `reservation` row, under
+ * every rule version: it is imported or balances both sides. Not for posts and voids.
  */
 export function isEarmarked(records: Uint32Array, at = 0): boolean {
   return isImported(records, at) || balancesBoth(records, at);
@@ -85,35 +97,44 @@ export function isImported(records: Uint32Array, at = 0): boolean {
   return hasFlag(records, at, TransferFlag.imported);
 }
 
-/** Between units the one that is asked last decides the amount of such a transfer. */
+/**
+ * Whether the transfer record has both balancing flags. Across units, the unit that is asked last
+ * then determines the amount.
+ */
 export function balancesBoth(records: Uint32Array, at = 0): boolean {
   return hasAll(flagsOf(records, at), BALANCING);
 }
 
-/** The record has a flag by which it may book less than its amount. */
+/** Whether the transfer record has a balancing flag, and so may book less than its amount. */
 export function balances(records: Uint32Array, at = 0): boolean {
   return hasFlag(records, at, BALANCING);
 }
 
-/** The row is a new transfer's that started in this unit, and has no RowKindFlag.chained. */
+/**
+ * Whether the row is that of a new cross-unit transfer that started in this unit, and has no
+ * RowKindFlag.chained.
+ */
 export function startedHere(rows: Uint32Array, at = 0): boolean {
   const leg = startsAtCredit(rows, at) ? RowKind.creditSide : RowKind.debitSide;
   return rowKindOf(rows, at) === leg && !resolvesPending(rows, at) && !isChained(rows, at);
 }
 
-/** A `reservation` in this unit reserved what the row books. */
+/**
+ * Whether a `reservation` row in this unit held the amount of this cross-unit transfer row as
+ * pending before it was booked.
+ */
 export function hadHold(rows: Uint32Array, at = 0): boolean {
   return startedHere(rows, at) && !isEarmarked(rows, at);
 }
 
-/** The debit account lives in another unit: a clearing account stands in for it. */
+/** Whether the row debits a clearing account, because its debit account is in another unit. */
 export function clearsDebit(rows: Uint32Array, at = 0): boolean {
   const leg = rowKindOf(rows, at);
   if (leg === RowKind.reservation || leg === RowKind.release) return startsAtCredit(rows, at);
   return leg === RowKind.creditSide || leg === RowKind.creditSideExpiry;
 }
 
-/** The credit account lives in another unit: a clearing account stands in for it. */
+/** Whether the row credits a clearing account, because its credit account is in another unit. */
 export function clearsCredit(rows: Uint32Array, at = 0): boolean {
   const leg = rowKindOf(rows, at);
   if (leg === RowKind.reservation || leg === RowKind.release) return !startsAtCredit(rows, at);

@@ -5,7 +5,7 @@ import { idWords } from './testing/records.ts';
 
 const MASK = 0xffff_ffffn;
 
-/** This is MurmurHash3's finalizer as published, in BigInt. */
+/** MurmurHash3's finalizer as published, in BigInt. */
 function fmix32(value: bigint): bigint {
   let h = value & MASK;
   h ^= h >> 16n;

@@ -1,4 +1,4 @@
-/** This is the 32-bit finalizer of MurmurHash3. */
+/** The 32-bit finalizer of MurmurHash3. */
 function fmix32(value: number): number {
   let h = value;
   h ^= h >>> 16;
@@ -10,9 +10,9 @@ function fmix32(value: number): number {
 }
 
 /**
- * Returns the slot (0 to 1023) of the account id at `offset`. Its party decides, which is the high
- * 64 bits, so that all accounts of a customer share a unit. Where the party is 0 the low 64 bits
- * decide.
+ * Returns the hash slot (0 to 1023) of the account id at `offset`. It hashes the high 64 bits,
+ * which name the customer (party), so that a customer's accounts share a unit. If those are 0, it
+ * hashes the low 64 bits.
  */
 export function slotOf(words: Uint32Array, offset: number): number {
   let lo = words[offset + 2]!;

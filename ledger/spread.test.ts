@@ -41,7 +41,7 @@ it('ids of spread accounts are those with 2^64-2 in their high half', () => {
 });
 
 describe('a spread account', () => {
-  it('is created by the unit of its id, and the others take parts of nothing else', () => {
+  it('is created by the unit of its id, and other units accept parts only of spread accounts', () => {
     const units = new Units();
     const create = (unit: number, events: typeof SPREAD, parts: boolean) =>
       statuses(units.of(unit).apply({ kind: 'accounts', events, balances: false, parts }));
@@ -53,7 +53,7 @@ describe('a spread account', () => {
     expect(create(far, [accountOf({ id: accountIn(far, 0) })], true)).toEqual([wrong_unit]);
   });
 
-  it('has its part where the other account is: nothing crosses, and nobody is shown a part for the whole', () => {
+  it("uses its part in the other account's unit, so nothing crosses, and a part's balance is never returned", () => {
     const units = world();
     for (const unit of UNITS) {
       const customer = accountIn(unit, 0);
@@ -73,7 +73,7 @@ describe('a spread account', () => {
     }
   });
 
-  it('takes transfers from another one in the unit of its id alone, and any other only where it is at home', () => {
+  it("takes a transfer from another spread account only in that account's unit, and others only in their home unit", () => {
     const units = world();
     const [far, third] = ELSEWHERE as [number, number];
     const both = { debit: fees, credit: cash };
@@ -84,7 +84,7 @@ describe('a spread account', () => {
     expect(statuses(ask(units, third, toThird))).toEqual([created]);
   });
 
-  it('has pending transfers where the other account is, and a post that names it alone is for whoever gets it', () => {
+  it("has pending transfers in the other account's unit, and a post that names only it is handled where it arrives", () => {
     const units = world();
     const [far] = ELSEWHERE as [number];
     const sides = { debit: fees, credit: accountIn(far, 0) };
@@ -97,7 +97,7 @@ describe('a spread account', () => {
     expect(units.of(far).account(fees)).toMatchObject({ debitsPending: 0n, debitsPosted: 4n });
   });
 
-  it('takes a chain to no other unit', () => {
+  it("adds no unit to a chain's route", () => {
     const units = world();
     const a = accountIn(ELSEWHERE[0]!, 0);
     const here = [
@@ -107,7 +107,7 @@ describe('a spread account', () => {
     expect(statuses(ask(units, ELSEWHERE[0]!, ...here))).toEqual([created, created]);
   });
 
-  it('has a part in each unit of a chain that goes over several', () => {
+  it('has a part in each unit of a multi-unit chain', () => {
     const units = world();
     const [a, b] = ELSEWHERE.map((unit) => accountIn(unit, 0)) as [bigint, bigint];
     const over = [

@@ -1,15 +1,14 @@
 import { TransferWord } from './layout.ts';
 
-// An account with the flag `spread`, such as a bank's own fee account, has a part in every unit. A
-// transfer takes the part that is where its other account lives, so that neither it nor a chain has
-// to go to another unit for that side.
+// Spread (sharded) accounts, such as a bank's fee account, have a part in every unit. A transfer
+// uses the part in the unit of its other account, so that side never makes it cross units.
 
 const HIGH_HALF_HI = 0xffff_ffff;
 const HIGH_HALF_LO = 0xffff_fffe;
 
 /**
- * A spread account's high 64 bits are 2^64-2, and no other account's are. So nobody has to look the
- * account up.
+ * Whether the id at `at` belongs to a spread account, which has a part in every unit. Exactly these
+ * ids have 2^64 - 2 as their high 64 bits, so no look-up is needed.
  */
 export function isSpreadId(words: Uint32Array, at: number): boolean {
   return words[at + 3] === HIGH_HALF_HI && words[at + 2] === HIGH_HALF_LO;
@@ -24,9 +23,9 @@ export function mayBeInAnyUnit(words: Uint32Array, at: number): boolean {
 }
 
 /**
- * Returns where in the transfer record at `at` the id stands whose slot tells the unit of the debit
- * side, which is the transfer's home. This is the debit account's id; if that is spread it is the
- * credit account's, unless both are.
+ * Returns the offset of the account id that determines the unit of a transfer's debit side. That is
+ * the debit account's id, or the credit account's if only the debit account is spread over all
+ * units.
  */
 export function debitHome(record: Uint32Array, at: number): number {
   const debit = at + TransferWord.debitAccountId;
@@ -34,7 +33,11 @@ export function debitHome(record: Uint32Array, at: number): number {
   return isSpreadId(record, debit) && !isSpreadId(record, credit) ? credit : debit;
 }
 
-/** Returns where the id stands whose slot tells the unit of the credit side. */
+/**
+ * Returns the offset of the account id that determines the unit of a transfer's credit side. That
+ * is the credit account's id, or the debit account's if the credit account is spread over all
+ * units.
+ */
 export function creditHome(record: Uint32Array, at: number): number {
   const credit = at + TransferWord.creditAccountId;
   return isSpreadId(record, credit) ? at + TransferWord.debitAccountId : credit;

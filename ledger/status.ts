@@ -1,4 +1,4 @@
-/** These names and numbers of the results of create_accounts are a wire contract. */
+/** The results of creating an account. Names and numbers are part of the wire protocol. */
 export const AccountStatus = {
   created: 0xffff_ffff,
   linked_event_failed: 1,
@@ -32,7 +32,10 @@ export const AccountStatus = {
   memory_full: 130,
 } as const;
 
-/** These names and numbers of the results of create_transfers are a wire contract. */
+/**
+ * The results of creating a transfer. Names and numbers are part of the wire protocol, and the
+ * order here is the precedence of the refusals (doubt.ts).
+ */
 export const TransferStatus = {
   created: 0xffff_ffff,
   linked_event_failed: 1,
@@ -118,72 +121,90 @@ export const TransferStatus = {
 } as const;
 
 /**
- * Accounts and transfers share these numbers. Paths that every event takes use them: a number past
- * 2^31 that is read from a status object is an object of its own for each read.
+ * The success status of both accounts and transfers. Hot paths use this constant, because V8
+ * allocates a heap number for each read of a value above 2^31 from a status object.
  */
 export const CREATED = 0xffff_ffff;
 export const LINKED_EVENT_FAILED = 1;
 export const LINKED_EVENT_CHAIN_OPEN = 2;
 
 /**
- * These results stay among servers; a client never sees one. They share the status word, so they
- * stand where no public status can come.
+ * Statuses that pass only between servers, and never reach a client. They use the same result word
+ * as public statuses, with numbers that those can't have.
  */
 export const InternalStatus = {
   /**
-   * The home unit has reserved the transfer; the outcome comes once the crossing (unit, sequence)
-   * is complete.
+   * The transfer is prepared in this unit and goes on to another. Its final result comes when the
+   * crossing with this result's unit and sequence completes.
    */
   crossing_opened: 0xffff_ff00,
-  /** The id belongs to an open crossing: who asks must ask again. Nothing was burnt. */
+  /**
+   * The event must wait, usually because an open cross-unit transfer holds its id. Nothing was
+   * done, and the sender must retry.
+   */
   in_flight: 0xffff_ff01,
-  /** Another unit owns the debit account's slot, and must be asked. */
+  /** The event was sent to the wrong unit, and must be routed again. */
   wrong_unit: 0xffff_ff02,
-  /** The home unit has acknowledged the decision's sequence as completed. Nothing was done. */
+  /**
+   * A late duplicate of a `decide`: the originating unit has already acknowledged this sequence.
+   * Nothing was done.
+   */
   decision_forgotten: 0xffff_ff03,
-  /** The crossing that is to be completed is no longer open. Nothing was done. */
+  /** A duplicate of a `complete`: the cross-unit transfer is no longer open. Nothing was done. */
   already_complete: 0xffff_ff04,
   /**
-   * A chain would touch two units, or resolve what is pending in two, and was not sent as one over
-   * units; or the unit's rules are older than RuleVersion.common. Nothing was done.
+   * The event needs another unit but can't cross: its chain was sent without
+   * SubBatchFlag.overUnits, or the unit's rules are older than RuleVersion.common. Nothing was
+   * done.
    */
   not_across_units: 0xffff_ff05,
-  /** What is to expire is resolved, or not due. Nothing was done. */
+  /**
+   * The pending transfer was not expired, because it is resolved, not due, or held up by an open
+   * cross-unit transfer.
+   */
   not_expired: 0xffff_ff06,
   /**
-   * A transfer or chain would have to wait while it holds earmarks in another unit, and so might
-   * wait in a circle. It is given up everywhere, and its gateway asks again.
+   * Deadlock avoidance: the transfer or chain would have to wait while it holds earmarks
+   * (reservations) in another unit. It is aborted everywhere, and the gateway retries it.
    */
   gives_way: 0xffff_ff07,
   /**
-   * The result could depend on an open crossing, or on an earlier event of the request
-   * (transfers/undecided.ts). Nothing was done.
+   * The result could depend on an undecided cross-unit transfer, or on an earlier event of the same
+   * request. Nothing was done, and the gateway retries.
    */
   undecided: 0xffff_ff08,
-  /** A balancing member was guessed wrong (crossings/chain-amount.ts). Nothing was done. */
+  /**
+   * The amount guessed for a balancing member of a multi-unit chain was wrong. Nothing was done,
+   * and the gateway retries with a corrected guess.
+   */
   amount_differs: 0xffff_ff09,
-  /** The refusal that was to be confirmed holds no longer (doubt.ts). Nothing was done. */
+  /**
+   * The provisional refusal that this attempt was to confirm no longer applies. Nothing was done.
+   */
   refusal_gone: 0xffff_ff0a,
-  /** The generation of a `keys` is not the next one. Nothing was done. */
+  /** A `keys` sub-batch does not have the audit key's next generation. Nothing was done. */
   other_key_generation: 0xffff_ff10,
 } as const;
 
-/** Public statuses other than CREATED are below this number. */
+/** Exclusive upper bound of the statuses that clients see, except CREATED. */
 const PUBLIC_STATUS_END = 0x100;
 
-/** The status is a public one, and says that the event has failed. */
+/** Whether a status is one that clients see, other than CREATED. That includes `exists`. */
 export function isRefusal(status: number): boolean {
   return status < PUBLIC_STATUS_END;
 }
 
-/** A client's event with this status has done nothing, and its gateway sends it again. */
+/**
+ * Whether the gateway must send a client's event again: the status is internal, and the event had
+ * no effect.
+ */
 export function isRepeated(status: number): boolean {
   return !isRefusal(status) && status !== CREATED && status !== InternalStatus.crossing_opened;
 }
 
 /**
- * These statuses depend on passing state: the id is burnt, so that a retry can't succeed by
- * surprise.
+ * The refusals that depend on state that may change. The transfer's id is then recorded as failed,
+ * so that a retry can't succeed unexpectedly.
  */
 export const TRANSIENT_TRANSFER_STATUSES: readonly number[] = [
   TransferStatus.debit_account_not_found,

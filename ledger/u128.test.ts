@@ -37,7 +37,7 @@ const u128 = fc.oneof(
   fc.bigInt({ min: MAX - 3n, max: MAX }),
 );
 
-/** Each number stands a word further in than four words a number, so that a wrong offset shows. */
+/** Packs the numbers at an offset of one word, so that a wrong offset shows. */
 function pack(...numbers: readonly bigint[]): Uint32Array {
   const words = new Uint32Array(1 + numbers.length * 4);
   numbers.forEach((number, i) => {
@@ -76,7 +76,7 @@ describe('u128 in four words', () => {
     );
   });
 
-  it('adds to a balance and to a sum of many, which may pass 2^128; and takes from it', () => {
+  it('adds to a balance and to a total, which may exceed 2^128, and subtracts from the total', () => {
     const u160 = fc.bigInt({ min: 0n, max: 2n ** 150n });
     fc.assert(
       fc.property(u128, u128, fc.oneof(u128, u160), (a, b, sum) => {
@@ -92,7 +92,7 @@ describe('u128 in four words', () => {
     );
   });
 
-  it('adds a sum of many to a balance, but no more than fits', () => {
+  it('adds a total to a balance, saturating at the maximum', () => {
     const u160 = fc.bigInt({ min: 0n, max: 2n ** 150n });
     fc.assert(
       fc.property(u128, fc.oneof(u128, u160), (a, sum) => {

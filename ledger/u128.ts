@@ -1,8 +1,8 @@
 import { invariant } from './invariant.ts';
 
-// Unsigned 128-bit numbers are four words, least significant first, and change in place. Limbs are
-// added as signed 32-bit integers, which is what the processor has; the carry out of a limb is the
-// majority of both addends and the inverted sum at the top bit.
+// Arithmetic on unsigned 128-bit numbers, stored as 4 words (limbs), least significant first, and
+// changed in place. Hot paths add limbs as signed 32-bit integers, which V8 keeps in registers. The
+// carry is then the majority of the top bits of both addends and the inverted sum.
 
 const LIMB_MAX = 0xffff_ffff;
 const LIMB = 0x1_0000_0000;
@@ -11,7 +11,7 @@ export function isZero(words: Uint32Array, at: number): boolean {
   return (words[at]! | words[at + 1]! | words[at + 2]! | words[at + 3]!) === 0;
 }
 
-/** The high 64 bits are all ones. */
+/** Whether the high 64 bits of the u128 at `at` are all ones. */
 export function isHighHalfMax(words: Uint32Array, at: number): boolean {
   return (words[at + 2]! & words[at + 3]!) === -1;
 }
@@ -37,7 +37,7 @@ export function equal(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number):
   );
 }
 
-/** Tells whether a > b. */
+/** Whether the u128 `a` is greater than the u128 `b`. */
 export function greater(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
   for (let limb = 3; limb >= 0; limb -= 1) {
     const x = a[aAt + limb]!;
@@ -61,9 +61,9 @@ function setZero(words: Uint32Array, at: number): void {
   words[at + 3] = 0;
 }
 
-/** Tells whether a + b >= 2^128. */
+/** Whether the sum of two u128 is at least 2^128. */
 export function sumOverflows(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
-  // Both numbers are below 2^127, as nearly all are.
+  // Nearly all numbers are below 2^127, and two of those can't overflow.
   if ((a[aAt + 3]! | b[bAt + 3]!) >>> 31 === 0) return false;
   let carry = 0;
   for (let limb = 0; limb < 4; limb += 1) {
@@ -72,7 +72,7 @@ export function sumOverflows(a: Uint32Array, aAt: number, b: Uint32Array, bAt: n
   return carry !== 0;
 }
 
-/** Tells whether words[a] + words[b] + added >= 2^128. */
+/** Whether the sum of three u128, at `a` and `b` of `words` and in `added`, is at least 2^128. */
 export function sum3Overflows(
   words: Uint32Array,
   a: number,
@@ -89,7 +89,10 @@ export function sum3Overflows(
   return carry !== 0;
 }
 
-/** Tells whether words[a] + words[b] + added > words[limit], without wrapping round. */
+/**
+ * Whether the sum of three u128, at `a` and `b` of `words` and in `added`, exceeds the u128 at
+ * `limit`. The sum does not wrap around.
+ */
 export function sum3Exceeds(
   words: Uint32Array,
   a: number,
@@ -111,21 +114,21 @@ export function sum3Exceeds(
     carry = Math.floor(sum / LIMB);
     const low = sum - carry * LIMB;
     const bound = words[limit + limb]!;
-    // A higher limb outweighs all below it.
+    // A difference in a higher limb overrides those in lower limbs.
     if (low !== bound) exceeds = low > bound;
   }
   return carry !== 0 || exceeds;
 }
 
-/** Adds to words[at]. The caller has tested that the sum fits. */
+/** Adds a u128 to the u128 at `at`. Throws on overflow, which the caller must have ruled out. */
 export function add(words: Uint32Array, at: number, added: Uint32Array, addedAt: number): void {
   invariant(addCarrying(words, at, added, addedAt) === 0, 'a balance grew past 2^128 - 1');
 }
 
 /**
- * Adds to words[at] and to sums[sumAt], a balance and the total (u160) that it is part of. Every
- * transfer does this twice. The function is spelled out, and so too large to be inlined: there it
- * would take the place of what is called more often.
+ * Adds a u128 to the balance at `at`, and to the u160 total at `sumAt` that includes it. Unrolled
+ * on purpose: that makes it too large for V8 to inline, which saves the inlining budget for hotter
+ * calls.
  */
 export function addWithSum(
   words: Uint32Array,
@@ -159,7 +162,7 @@ export function addWithSum(
   invariant(carry === 0, 'a balance grew past 2^128 - 1');
 }
 
-/** Adds to words[at], which is a u160 of five words, because many numbers are added up. */
+/** Adds a u128 to the u160 (5 words) at `at`, which is wide enough to total many u128. */
 export function addToSum(
   words: Uint32Array,
   at: number,
@@ -169,25 +172,28 @@ export function addToSum(
   if (addCarrying(words, at, added, addedAt) !== 0) words[at + 4]! += 1;
 }
 
-/** Adds all four limbs, and returns the carry. */
+/** Adds a u128 to the u128 at `at`, and returns the carry (0 or 1). */
 function addCarrying(words: Uint32Array, at: number, added: Uint32Array, addedAt: number): number {
   const x = words[at]! | 0;
   const y = added[addedAt]! | 0;
   const sum = (x + y) | 0;
   words[at] = sum;
   const carry = ((x & y) | ((x | y) & ~sum)) >>> 31;
-  // Most amounts are one word long, and few of them carry.
+  // Most amounts fit one word and cause no carry.
   const above = added[addedAt + 1]! | added[addedAt + 2]! | added[addedAt + 3]!;
   return (carry | above) === 0 ? 0 : addLimbs(words, at, added, addedAt, 1, carry);
 }
 
-/** Adds a sum that `addToSum` made, but no more than fits. */
+/** Adds the u160 at `sumAt` to the u128 at `at`, saturating at 2^128 - 1. */
 export function addCapped(words: Uint32Array, at: number, sum: Uint32Array, sumAt: number): void {
   const carry = addLimbs(words, at, sum, sumAt, 0, 0);
   if ((carry | sum[sumAt + 4]!) !== 0) words.fill(0xffff_ffff, at, at + 4);
 }
 
-/** Adds from limb `first` on, and returns the carry. */
+/**
+ * Adds the limbs of a u128 from index `first` on, with the incoming carry `carried`. Returns the
+ * outgoing carry.
+ */
 function addLimbs(
   words: Uint32Array,
   at: number,
@@ -205,7 +211,7 @@ function addLimbs(
   return carry;
 }
 
-/** Subtracts from words[at], which has at least as much. */
+/** Subtracts a u128 from the u128 at `at`. Throws if the result would be negative. */
 export function subtract(
   words: Uint32Array,
   at: number,
@@ -215,7 +221,7 @@ export function subtract(
   invariant(takeBorrow(words, at, taken, takenAt) === 0, 'a balance went below zero');
 }
 
-/** Subtracts from a sum that `addToSum` made. */
+/** Subtracts a u128 from the u160 total at `at`. */
 export function takeFromSum(
   words: Uint32Array,
   at: number,
@@ -226,7 +232,7 @@ export function takeFromSum(
 }
 
 function takeBorrow(words: Uint32Array, at: number, taken: Uint32Array, takenAt: number): number {
-  // Most amounts are one word long, and few of them borrow.
+  // Most amounts fit one word and cause no borrow.
   const above = taken[takenAt + 1]! | taken[takenAt + 2]! | taken[takenAt + 3]!;
   if (above === 0 && words[at]! >= taken[takenAt]!) {
     words[at]! -= taken[takenAt]!;
@@ -242,8 +248,8 @@ function takeBorrow(words: Uint32Array, at: number, taken: Uint32Array, takenAt:
 }
 
 /**
- * Lowers `value` to have - used1 - used2, or to 0 if that is negative. The last three are words of
- * one array.
+ * Caps the u128 `value` at max(0, have - used1 - used2), where these three are offsets of u128 in
+ * `words`.
  */
 export function limitToRest(
   value: Uint32Array,
@@ -258,14 +264,14 @@ export function limitToRest(
     const difference = words[have + limb]! - words[used1 + limb]! - words[used2 + limb]! - borrow;
     borrow = difference < 0 ? Math.ceil(-difference / LIMB) : 0;
     const rest = difference + borrow * LIMB;
-    // A higher limb outweighs all below it.
+    // A difference in a higher limb overrides those in lower limbs.
     if (value[limb] !== rest) exceeds = value[limb]! > rest;
   }
   if (borrow !== 0) setZero(value, 0);
   else if (exceeds) setDifference(value, words, have, used1, used2);
 }
 
-/** Sets `value` to words[have] - words[used1] - words[used2], which is not below zero. */
+/** Sets `value` to words[have] - words[used1] - words[used2], which must not be negative. */
 function setDifference(
   value: Uint32Array,
   words: Uint32Array,
@@ -278,7 +284,7 @@ function setDifference(
   subtract(value, 0, words, used2);
 }
 
-/** The number is below 2^52: three of them add up exactly as doubles. */
+/** Whether the u128 at `at` is below 2^52, so that `smallValue` can read it as an exact double. */
 export function isSmall(words: Uint32Array, at: number): boolean {
   return ((words[at + 1]! >>> 20) | words[at + 2]! | words[at + 3]!) === 0;
 }
@@ -287,7 +293,9 @@ export function smallValue(words: Uint32Array, at: number): number {
   return words[at + 1]! * LIMB + words[at]!;
 }
 
-/** Reads a u128, or with five limbs a sum. This is for rare paths. */
+/**
+ * Reads a u128, or a u160 with `limbs` = 5, as a BigInt. It allocates, so keep it off hot paths.
+ */
 export function toBigInt(words: Uint32Array, at: number, limbs = 4): bigint {
   let value = 0n;
   for (let limb = limbs - 1; limb >= 0; limb -= 1) {

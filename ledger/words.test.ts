@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { WordBuffer } from './words.ts';
 
 describe('WordBuffer', () => {
-  it('keeps every word over all the times it grows', () => {
+  it('keeps every word when it grows', () => {
     const buffer = new WordBuffer();
     for (let word = 1; word <= 5_000; word += 1) buffer.push(word);
     const taken = buffer.take();
@@ -11,7 +11,7 @@ describe('WordBuffer', () => {
     expect(buffer.length).toBe(0);
   });
 
-  it('starts every row with zeros, also where others were before', () => {
+  it('starts every row with zeros, also in reused space', () => {
     const buffer = new WordBuffer();
     buffer.push(7);
     buffer.take();

@@ -3,7 +3,7 @@ import { WORD_BYTES } from './layout.ts';
 
 const LENGTH_MIN = 64;
 
-/** Rows are appended one after the other, until all are taken away at once. */
+/** A growable array of 32-bit words, to which rows are appended until `take` removes them all. */
 export class WordBuffer {
   #words = new Uint32Array(LENGTH_MIN);
   #length = 0;
@@ -16,7 +16,7 @@ export class WordBuffer {
     return this.#words;
   }
 
-  /** Adds one row of zeros and returns where it starts in `words`. */
+  /** Appends a row of zeros, and returns its offset in `words`. */
   addRow(rowWords: number): number {
     const at = this.#length;
     if (at + rowWords > this.#words.length) this.#grow(at + rowWords);
@@ -25,7 +25,7 @@ export class WordBuffer {
     return at;
   }
 
-  /** Adds a copy of the rows, and returns where it starts in `words`. */
+  /** Appends a copy of `rows`, and returns its offset in `words`. */
   append(rows: Uint32Array): number {
     const at = this.#length;
     if (at + rows.length > this.#words.length) this.#grow(at + rows.length);
@@ -46,13 +46,16 @@ export class WordBuffer {
     this.#words = grown;
   }
 
-  /** Drops the newest rows: `length` words stay. */
+  /** Drops everything after the first `length` words. */
   truncate(length: number): void {
     invariant(length <= this.#length, 'rows to take back are gone');
     this.#length = length;
   }
 
-  /** Returns a copy of all rows, for another owner, and leaves the buffer empty. */
+  /**
+   * Returns a copy of the contents and empties the buffer. `allocate`, if given, supplies the
+   * copy's array.
+   */
   take(roomFor?: (words: number) => Uint32Array): Uint32Array {
     const rows = this.#words.subarray(0, this.#length);
     const taken = roomFor?.(rows.length) ?? new Uint32Array(rows.length);
@@ -63,8 +66,7 @@ export class WordBuffer {
 }
 
 /**
- * Copies a row word by word, because making a view of it to copy from would cost more than the
- * copy.
+ * Copies `count` words in a loop. For a short row that is cheaper than creating a view for `set`.
  */
 export function copyWords(
   from: Uint32Array,
@@ -76,14 +78,17 @@ export function copyWords(
   for (let word = 0; word < count; word += 1) to[toAt + word] = from[fromAt + word]!;
 }
 
-/** `fill` calls out of compiled code, which costs more than a short row does. */
+/**
+ * Zeroes `count` words in a loop. For a short row that is cheaper than `fill`, which leaves
+ * compiled code.
+ */
 export function clearWords(words: Uint32Array, at: number, count: number): void {
   for (let word = 0; word < count; word += 1) words[at + word] = 0;
 }
 
 /**
- * Copies RECORD_WORDS, spelled out: a loop takes three times as long, and every transfer is copied
- * once.
+ * Copies one transfer or account record (32 words). Unrolled, because a loop takes three times as
+ * long and every transfer is copied.
  */
 export function copyRecord(from: Uint32Array, fromAt: number, to: Uint32Array, toAt: number): void {
   to[toAt + 0] = from[fromAt + 0]!;
@@ -120,7 +125,7 @@ export function copyRecord(from: Uint32Array, fromAt: number, to: Uint32Array, t
   to[toAt + 31] = from[fromAt + 31]!;
 }
 
-/** Reads u64 words that a double holds exactly: sequences, indices and counts. */
+/** Reads a u64, such as a sequence, index or count, as a number. Throws if it is 2^53 or more. */
 export function readSafeU64(words: Uint32Array, at: number): number {
   const value = words[at + 1]! * 0x1_0000_0000 + words[at]!;
   invariant(Number.isSafeInteger(value), 'a sequence is past 2^53');
@@ -154,7 +159,7 @@ export function writeU64(words: Uint32Array, at: number, value: bigint): void {
   words[at + 1] = Number(value >> 32n);
 }
 
-/** Gives the words of a blob. The blob is copied only if it doesn't start on a word. */
+/** Returns a blob as 32-bit words: a view if it is aligned, otherwise a copy. */
 export function wordsOf(blob: Uint8Array): Uint32Array {
   const aligned = blob.byteOffset % WORD_BYTES === 0 ? blob : new Uint8Array(blob);
   return new Uint32Array(aligned.buffer, aligned.byteOffset, aligned.byteLength / WORD_BYTES);

@@ -1,85 +1,98 @@
 import { RuleVersion } from './layout.ts';
 
 /**
- * A fold has all that a run of applied entries changed, packed for the books: the machine's memory
- * at one index, without what the books have already. Rows are in the forms of layout.ts. The
- * receiver owns every buffer, and may change it.
+ * Everything that a run of applied entries changed, packed to be written back to the unit's
+ * database (books) in one transaction. Rows have the formats of layout.ts. The receiver owns every
+ * buffer, and may change it.
  */
 export interface WriteBatch {
   readonly unit: number;
-  /** The books must stand exactly at this index before; 0: they are empty. */
+  /** The log index at which the unit's database must be before this batch. 0: it must be empty. */
   readonly afterIndex: number;
-  /** The books stand exactly at this index afterwards. */
+  /** The last log index whose changes this batch includes. */
   readonly throughIndex: number;
-  /** The entry at throughIndex has this term. */
+  /** Raft term of the entry at `throughIndex`. */
   readonly throughTerm: number;
-  /** The machine has used no later timestamp (ns). */
+  /** The latest timestamp (ns) that the state machine has assigned to an event. */
   readonly lastTimestamp: bigint;
   /**
-   * The execution digest at throughIndex has 16 lower-case hex digits, and is equal on all
-   * replicas.
+   * The execution digest (running hash of all results) at `throughIndex`, as 16 lower-case hex
+   * digits. Equal on all replicas.
    */
   readonly digest: string;
-  /** The unit goes by these rules at throughIndex. */
+  /** The RuleVersion in force at `throughIndex`. */
   readonly ruleVersion: number;
   /**
-   * These bytes of the log tell who replicates the unit as of throughIndex; null: nothing has
-   * changed. The machine never looks at them: whoever takes the fold puts them in.
+   * The unit's encoded Raft membership at `throughIndex`, or null if it has not changed. The state
+   * machine leaves this null, and its caller fills it in.
    */
   readonly membership: Uint8Array | null;
   /**
-   * The entry that initialised the unit set the owners of its SLOT_COUNT slots; null: it is not in
-   * this fold.
+   * The owning unit of each hash slot, if this batch includes the unit's first entry. Otherwise
+   * null.
    */
   readonly slots: Uint16Array | null;
-  /** New accounts ascend by handle, each as it stands at throughIndex. */
+  /** ACCOUNT rows of the new accounts as of `throughIndex`, in order of creation. */
   readonly accounts: Uint32Array;
-  /** Each older account that has changed has one BALANCE row (balance-row.ts), in any order. */
+  /**
+   * One BALANCE row (an account's mutable fields) for each older account that changed, in any
+   * order.
+   */
   readonly balances: Uint32Array;
-  /** New rows of all legs ascend by row timestamp. */
+  /** New transfer rows of every RowKind, ascending by row timestamp. */
   readonly transfers: Uint32Array;
   /**
-   * Pending transfers are in the order in which they were booked or resolved: one may come twice.
+   * PENDING rows, in the order in which pending transfers were booked or resolved. A transfer may
+   * appear twice.
    */
   readonly pendings: Uint32Array;
-  /** These rows ascend by timestamp. */
+  /**
+   * The amounts that clients requested where a different amount was booked, ascending by row
+   * timestamp.
+   */
   readonly requested: Uint32Array;
   readonly history: Uint32Array;
   readonly failedIds: Uint32Array;
-  /**
-   * Crossings that were opened, and are open still, have their rows in `opened`. Those that the
-   * books have, and that were closed, are in `closed`: far unit, 0, sequence.
-   */
+  /** OPEN rows of the cross-unit transfers that were opened in this batch and are still open. */
   readonly opened: Uint32Array;
+  /**
+   * Keys of stored OPEN rows to delete, because their cross-unit transfers completed: far unit, 0,
+   * sequence (u64).
+   */
   readonly closed: Uint32Array;
   /**
-   * New decisions are here unless they are forgotten already. The books drop those up to
-   * forgottenThrough.
+   * New DECISION rows on other units' cross-unit transfers, except those acknowledged already. The
+   * database drops stored decisions up to each channel's `forgottenThrough`.
    */
   readonly decisions: Uint32Array;
-  /** Each channel that changed is here as it stands at throughIndex. */
+  /** CHANNEL rows (sequence counters per other unit) that changed, as of `throughIndex`. */
   readonly channels: Uint32Array;
   /**
-   * New seals ascend by epoch, each with all its parts in order. The books keep the newest
-   * SEALS_KEPT.
+   * New epoch seals (balance snapshots) as SEAL rows, ascending by epoch and chunk. The database
+   * keeps the newest SEALS_KEPT seals.
    */
   readonly seals: Uint32Array;
-  /** New events are in order. The books keep all that are not archived. */
+  /**
+   * New EVENT rows for the audit log, in order. The database keeps them until they are archived.
+   */
   readonly events: Uint32Array;
-  /** New notes and erasures (note.ts) ascend by the sequence of their events. */
+  /** New transfer notes and erasures, ascending by the sequence of their EVENT rows. */
   readonly notes: Uint32Array;
-  /** The audit log's key has this generation at throughIndex. */
+  /** Generation of the audit log's signing key at `throughIndex`. */
   readonly keyGeneration: number;
-  /** The unit has adopted a horizon with these words (horizon.ts) in this fold. */
+  /** The packed archive horizon, if the unit adopted a new one in this batch. */
   readonly horizon?: Uint32Array | undefined;
 }
 
-/** The digest is this before the first entry. */
+/** The execution digest (running hash of all results) before the first log entry. */
 export const EMPTY_DIGEST = '0000000000000000';
 
 export const CLOSED_ROW_WORDS = 4;
 
-/** A machine is started from whole books at one index. All rows ascend by their key. */
+/**
+ * What a state machine loads at startup from the unit's database (books), as of one log index. All
+ * rows ascend by their key.
+ */
 export interface BooksImage {
   readonly unit: number;
   readonly index: number;
@@ -87,37 +100,38 @@ export interface BooksImage {
   readonly lastTimestamp: bigint;
   readonly digest: string;
   readonly ruleVersion: number;
-  /** The books don't know the membership yet if this is null. */
+  /** The unit's encoded Raft membership, or null if none is stored yet. */
   readonly membership: Uint8Array | null;
-  /** The unit is not initialised while this is null. */
+  /** The owning unit of each hash slot, or null if the unit is not initialised. */
   readonly slots: Uint16Array | null;
   readonly accountCount: number;
-  /** All accounts come in the order of their handles, in pieces of any whole number of rows. */
+  /** All ACCOUNT rows in order of creation, in chunks of any whole number of rows. */
   readonly accounts: Iterable<Uint32Array>;
   readonly opened: Uint32Array;
   readonly decisions: Uint32Array;
   readonly channels: Uint32Array;
   readonly seals: Uint32Array;
-  /** Transfers that are pending and have a deadline come ascending by timestamp, in pieces. */
-  readonly timeouts: Iterable<Uint32Array>;
-  /** Each block that stands (block.ts) comes as its TRANSFER row. */
-  readonly blocks: readonly Uint32Array[];
-  /** The newest row has this timestamp; 0n: there is none. */
-  readonly lastRowTimestamp: bigint;
   /**
-   * No transfer or burnt id in the books is greater. There are none if these four words are zero.
+   * TIMEOUT rows of the unresolved pending transfers that have a deadline, ascending by timestamp,
+   * in chunks.
    */
+  readonly timeouts: Iterable<Uint32Array>;
+  /** The transfer row of each account block (freeze) in force. */
+  readonly blocks: readonly Uint32Array[];
+  /** Row timestamp of the newest transfer row, or 0n if there is none. */
+  readonly lastRowTimestamp: bigint;
+  /** Upper bound (u128) on all stored transfer ids, including failed ids. 0 if there are none. */
   readonly maxTransferId: Uint32Array;
-  /** Rows of all legs count. */
+  /** Number of transfer rows of every RowKind. */
   readonly transferCount: number;
-  /** The newest EVENT row has this sequence. */
+  /** Sequence of the newest EVENT row for the audit log. */
   readonly eventCount: number;
   readonly keyGeneration: number;
-  /** These are the words of the unit's horizon, if it has one. */
+  /** The unit's packed archive horizon, if it has one. */
   readonly horizon?: Uint32Array | undefined;
 }
 
-/** A new unit is started from this image. */
+/** Returns the startup state of a new unit that has applied no entry. */
 export function emptyImage(unit: number): BooksImage {
   return {
     unit,

@@ -1,3 +1,5 @@
+// One unit's handling of a new account in a linked chain that spans units.
+
 import { hasFlag } from '../fields.ts';
 import type { OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
@@ -11,24 +13,25 @@ import { createOwned, statusBeforeId } from './create-accounts.ts';
 
 const W = AccountWord;
 
-// A unit sees one new account of a chain over units: it is to have the account, or a part of it, or
-// neither.
-
+/** Whether this unit is to store the new account at `at`, or a part of it if it is spread. */
 export function isForUnit(state: LedgerState, record: Uint32Array, at: number): boolean {
   return isSpreadId(record, at + W.id) || state.owns(record, at + W.id);
 }
 
-/** The first unit tests these rules for all. */
+/**
+ * Checks the timestamp, reserved fields and id of a new account in a chain that spans units, and
+ * refuses an imported one. Only the first unit on the chain's route does this, on behalf of all.
+ */
 export function statusOfNewAccount(state: LedgerState, record: Uint32Array, at: number): number {
-  // An imported account must be newer than all that its unit has, which it may not be any more once
-  // all have agreed.
+  // An imported account must be newer than all accounts of its unit, which may no longer be true
+  // once all units have agreed.
   const isImported = hasFlag(record, at, AccountFlag.imported);
   return isImported ? AccountStatus.crossing_chain_unsupported : statusBeforeId(state, record, at);
 }
 
 /**
- * Tests the account by all other rules, and creates it if they allow that. Must be called in an
- * open Chain only.
+ * Checks the remaining rules for a chain's new account and creates it, if it belongs to this unit.
+ * Returns its status. The chain's undo log must be open.
  */
 export function tryAccount(
   state: LedgerState,
@@ -41,8 +44,8 @@ export function tryAccount(
 }
 
 /**
- * The chain with the member open at `place` is prepared: until it is decided nobody else can create
- * the account.
+ * Locks the id of the new account in the open crossing at `slot`, so that no other request can
+ * create it until its multi-unit chain is decided.
  */
 export function claimAccount(state: LedgerState, place: OpenPlace): void {
   const { pool } = state.channels;
@@ -50,7 +53,10 @@ export function claimAccount(state: LedgerState, place: OpenPlace): void {
   if (isForUnit(state, pool.pageOf(place), record)) state.comingAccounts.add(place);
 }
 
-/** The chain is decided: the account is there from now on, or never was. */
+/**
+ * Applies a multi-unit chain's decision to the new account in the open crossing at `slot`: unlocks
+ * its id, and creates it if `decided` is CREATED.
+ */
 export function settleAccount(state: LedgerState, place: OpenPlace, decided: number): void {
   const { accounts, channels, comingAccounts, outcome, time } = state;
   const words = channels.pool.pageOf(place);

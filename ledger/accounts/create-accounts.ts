@@ -1,22 +1,21 @@
 /**
- * This folder has the rules for new accounts. As with transfers, they are tested in a fixed order
- * and the first that fails names the status. An id that exists is compared with the stored account
- * before the other fields are judged, so a retry gets `exists` and the first timestamp. Unlike a
- * transfer's id, that of a refused account is never burnt.
+ * The rules for new accounts. They are checked in a fixed order, and the first that fails is the
+ * status. Creation is idempotent: an existing id is compared with the stored account before the
+ * other fields are validated, so a retry gets `exists` and the original timestamp. Unlike a
+ * transfer's id, a refused account's id is never recorded as failed.
  *
- * An account begins with balances of zero, in the unit that owns the slot of its id. It is never
- * deleted, and its id, ledger and code never change. Timestamps of accounts ascend with their
- * handles, those of imported ones too, and queries rely on that. Ids whose high 64 bits are all
- * ones are kept for clearing accounts, which the ledger creates itself (transfers/clearing.ts).
+ * An account starts with zero balances, in the unit that owns its id's hash slot. It is never
+ * deleted, and its id, ledger and code never change. Timestamps ascend with account handles, also
+ * for imports, and queries rely on that. Ids whose high 64 bits are all ones are reserved for
+ * clearing accounts, which the ledger creates itself (transfers/clearing.ts).
  *
  * A spread account has a part in every unit (spread.ts). The unit of its slot decides whether it is
- * created, and the gateway then owes the other units their parts. No unit knows the whole balance,
- * so such an account can have no limit.
+ * created, and the gateway then creates the other parts. No unit knows the whole balance, so such
+ * an account can have no limit.
  *
- * A linked chain may create accounts in several units (account-member.ts). While it is undecided, a
- * unit that waits holds a claim on the id and has no account: no transfer can use what may still
- * fail, and whoever asks for the same id is told to ask again. machine/chain-over-units.ts has the
- * protocol.
+ * A linked chain may create accounts in several units (account-member.ts). Until it is decided, a
+ * unit only locks the id: no transfer can use an account that may still fail, and other requests
+ * for the id are retried. machine/chain-over-units.ts has the protocol.
  */
 import { codeOf, flagsOf, hasAll, hasAny, ledgerOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
@@ -36,12 +35,15 @@ const S = AccountStatus;
 const LIMITS = AccountFlag.debitsMustNotExceedCredits | AccountFlag.creditsMustNotExceedDebits;
 const KNOWN_FLAGS = 0x7f;
 /**
- * No unit knows the whole balance of a spread account, and each books at times of its own. So these
- * flags don't go with `spread`.
+ * The flags that a spread (sharded) account can't have, because no unit knows its whole balance and
+ * each unit books at its own times.
  */
 const NOT_SPREAD = LIMITS | AccountFlag.history | AccountFlag.imported | AccountFlag.closed;
 
-/** Applies one event of create_accounts, and returns its status. */
+/**
+ * Validates and creates the account at `at`, and returns its status. `event` is its index in the
+ * log entry.
+ */
 export function createAccount(
   state: LedgerState,
   words: Uint32Array,
@@ -53,7 +55,10 @@ export function createAccount(
   return early === OK ? createOwned(state, words, at, event) : early;
 }
 
-/** Applies an event that has passed `statusBeforeId` here, or in the first unit of its chain. */
+/**
+ * Creates an account in this unit if the remaining rules allow it, and returns its status. The
+ * record has passed `statusBeforeId`, here or in the first unit of its chain.
+ */
 export function createOwned(
   state: LedgerState,
   words: Uint32Array,
@@ -77,13 +82,17 @@ export function createOwned(
   return CREATED;
 }
 
-/** In a chain the chain's unit refuses an id that no account can have, whatever its slot. */
+/**
+ * Whether this unit handles the account id at `at`. Within a chain it also handles ids that no
+ * account may have, whatever their hash slot, in order to refuse them.
+ */
 function ownsId(state: LedgerState, words: Uint32Array, at: number): boolean {
   if (state.isParts) return isSpreadId(words, at);
   if (state.chain.open && (isZero(words, at) || isHighHalfMax(words, at))) return true;
   return state.owns(words, at);
 }
 
+/** Checks the rules that precede the look-up of a new account's id. Returns a refusal or OK. */
 export function statusBeforeId(state: LedgerState, words: Uint32Array, at: number): number {
   const flags = flagsOf(words, at);
   const timestamp = timestampStatus(state, words, at, hasAny(flags, AccountFlag.imported), S);
@@ -91,7 +100,7 @@ export function statusBeforeId(state: LedgerState, words: Uint32Array, at: numbe
   if (words[at + W.reserved] !== 0) return S.reserved_field;
   if (hasAny(flags, ~KNOWN_FLAGS)) return S.reserved_flag;
   if (isZero(words, at + W.id)) return S.id_must_not_be_zero;
-  // The ids of clearing accounts end in 2^128 - 1; all of them are closed to clients.
+  // The top 2^64 ids are reserved for clearing accounts.
   if (isHighHalfMax(words, at + W.id)) return S.id_must_not_be_int_max;
   return OK;
 }

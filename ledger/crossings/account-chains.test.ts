@@ -66,7 +66,7 @@ function restart(units: Units): void {
 }
 
 describe('a chain of new accounts over units', () => {
-  it('creates all of them, each at a time of its own unit, and none before the last unit agrees', () => {
+  it("creates all accounts, each with its own unit's timestamp, and none before the last unit agrees", () => {
     const units = new Units();
     expect(statuses(units.beginAccounts(1, CUSTOMER))).toEqual(all(crossing_opened));
     const [first] = units.asks(1);
@@ -105,7 +105,7 @@ describe('a chain of new accounts over units', () => {
     }
   });
 
-  it('refuses an id that it has twice, wherever that lives', () => {
+  it('refuses an id that it contains twice, whichever unit owns it', () => {
     const units = new Units();
     for (const id of [a, b, c]) {
       const twice = create(units, { id: accountIn(1, 1) }, { id: accountIn(2, 1) }, { id }, { id });
@@ -115,7 +115,7 @@ describe('a chain of new accounts over units', () => {
     expect(units.all.map((unit) => unit.accounts())).toEqual([[], [], []]);
   });
 
-  it('refuses what is imported by name, and is begun only where its first account lives', () => {
+  it('refuses imported accounts, and starts only in the unit of its first account', () => {
     const units = new Units();
     const past = { id: b, flags: imported, timestamp: 5n };
     const unsupported = AccountStatus.crossing_chain_unsupported;
@@ -134,7 +134,7 @@ describe('a chain of new accounts over units', () => {
     );
   });
 
-  it('creates what is new although the unit has just imported accounts', () => {
+  it('creates new accounts although the unit has just imported others', () => {
     const units = new Units();
     for (const unit of UNITS) {
       const past = { id: accountIn(unit, 5), flags: imported, timestamp: 5n };
@@ -158,7 +158,7 @@ describe('a chain of new accounts over units', () => {
     expect(unitsWith(units, cash.id)).toEqual([1, 2, 3]);
   });
 
-  it('keeps its ids from everybody else while it is open, over restarts too', () => {
+  it('locks its ids while it is open, also across restarts', () => {
     const units = new Units(0);
     units.beginAccounts(1, chainOf({ id: a }, { id: b }, { id: fees, flags: spread }));
     expect(units.ask(units.asks(1)[0]!)).toBeNull();
@@ -177,7 +177,7 @@ describe('a chain of new accounts over units', () => {
     expect(takePart(units.of(1), fees)).toBe(created);
   });
 
-  it('gives way to another one that wants the same accounts, or two could wait for each other', () => {
+  it('aborts if another chain has locked the same accounts, to avoid deadlock', () => {
     const units = new Units();
     units.beginAccounts(1, CUSTOMER);
     units.beginAccounts(2, chainOf({ id: b }, { id: a }));
@@ -193,7 +193,7 @@ describe('a chain of new accounts over units', () => {
     ]);
   });
 
-  it('repeated and late messages change nothing, over restarts too', () => {
+  it('is unaffected by repeated and late messages, also across restarts', () => {
     const units = new Units(0);
     units.beginAccounts(1, CUSTOMER);
     const [first] = units.asks(1);
@@ -208,7 +208,7 @@ describe('a chain of new accounts over units', () => {
     expect(statuses(units.ask(second!))).toEqual(all(InternalStatus.already_complete));
     restart(units);
     expect(statuses(units.ask(first!))).toEqual(all(created));
-    // Only the next message tells that the first chain is complete.
+    // Only the next message acknowledges that the first chain is complete.
     create(units, { id: accountIn(1, 1) }, { id: accountIn(2, 1) });
     create(units, { id: accountIn(1, 2) }, { id: accountIn(2, 2) });
     const late = units.of(2).apply(first!.command);

@@ -1,13 +1,15 @@
 /**
- * A balancing member of a chain over units moves the least of what it asks for and of the room on
- * each side that it balances. Later members may spend that amount in any unit, so every unit must
- * know it when it tests the chain. The first unit that has a side of the member fixes it: exactly if
- * it has all balanced sides, and else by the gateway's guess. The unit of the other side verifies
- * that. If it is wrong, the chain is given up and comes again with the right amount as its guess.
+ * The amounts of balancing transfers in chains that span units. Such a member moves the minimum of
+ * its requested amount and the headroom of each side that it balances. Later members may spend that
+ * amount in any unit, so every unit must know it when it checks the chain.
  *
- * So a chain that begins where its balanced accounts live needs one attempt. Others need one more for
- * each unit that corrects guesses, and a few for each amount that depends on another unit's. An
- * account that keeps changing is held still for them by its turn.
+ * The first unit with a side of the member fixes the amount: exactly if it has all balanced sides,
+ * and otherwise from the gateway's guess. The unit of the other side verifies it. If it is wrong,
+ * the chain is aborted and retried with the right amount as its guess.
+ *
+ * So a chain that starts in the unit of its balanced accounts needs one attempt. Others need one
+ * more for each unit that corrects guesses, and a few for each amount that depends on another
+ * unit's. An exclusive account priority holds a busy account still meanwhile.
  */
 import { hasAny, hasFlag } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
@@ -23,8 +25,9 @@ import type { Members } from './members.ts';
 const W = TransferWord;
 
 /**
- * Gives the balancing member in `state.stored` its amount, and keeps that in `members`. Returns
- * false if an earlier unit has taken another one. `isSecond`: the unit of its other side was earlier.
+ * Determines the amount of the balancing chain member in `state.stored`, and writes it there and to
+ * `members.amounts`. `isSecond`: the unit of the member's other side has checked it already.
+ * Returns false if that unit assumed a wrong amount.
  */
 export function fixAmount(
   state: LedgerState,
@@ -53,7 +56,10 @@ export function fixAmount(
   return isRight;
 }
 
-/** The member in `state.stored` was guessed wrong, and must not be so again. */
+/**
+ * Requests exclusive priority on the local accounts that the chain member in `state.stored`
+ * balances, so that they don't change before the retry with a corrected amount.
+ */
 export function claimBalanced(state: LedgerState): void {
   for (const handle of [balancedOf(state, true), balancedOf(state, false)]) {
     if (handle !== NO_ACCOUNT) state.priorities.claim(handle, ticketOf(state) | EXCLUSIVE);
@@ -61,8 +67,9 @@ export function claimBalanced(state: LedgerState): void {
 }
 
 /**
- * Returns what a decision on the member at `record` has to tell (DecisionRowWord.amount), or null.
- * Auditors take the amount of whatever balances both sides from there.
+ * Returns the booked amount (u128) to store with the decision on a chain member, or null unless the
+ * member was booked and balances both sides. Auditors read such a transfer's amount from the
+ * decision.
  */
 export function amountToTell(
   kind: number,
@@ -76,7 +83,10 @@ export function amountToTell(
   return tells ? amount.slice(at, at + 4) : null;
 }
 
-/** Returns the account of that side if the member balances it and it is here. */
+/**
+ * Returns the debit or credit account of the member in `state.stored`, if the member balances that
+ * side and the account is in this unit. Otherwise NO_ACCOUNT.
+ */
 function balancedOf(state: LedgerState, isDebit: boolean): AccountHandle {
   if (!isBalanced(state, isDebit)) return NO_ACCOUNT;
   return state.accounts.find(state.stored, isDebit ? W.debitAccountId : W.creditAccountId);

@@ -1,3 +1,6 @@
+// One unit's handling of a transfer in a linked chain that spans units. The unit may own both of
+// its accounts, one or none. Records have the timestamp that the chain's first unit gave them.
+
 import { isBlocking } from '../block.ts';
 import { openFlagsOf } from '../crossing-kind.ts';
 import { hasAny, isPending, ledgerOf } from '../fields.ts';
@@ -32,14 +35,12 @@ import { settleResolution } from './resolve-in-chain.ts';
 const W = TransferWord;
 
 /**
- * The unit of a member's other side has not been asked yet, or has found an account of the record's
- * ledger. Or it has put its account's ledger into the record (OpenFlag.otherLedger).
+ * What is known about a chain member's account in another unit: not checked yet, checked and in the
+ * record's ledger, or in another ledger, which that unit wrote into the record.
  */
 export type OtherSide = 'untested' | 'tested' | 'other ledger';
 
-// A unit sees one transfer of a chain over units: it may own both accounts, one, or none. Records
-// have the timestamp that the chain's first unit gave them.
-
+/** Whether this unit owns a side of the transfer record at `at`. */
 export function touches(state: LedgerState, record: Uint32Array, at: number): boolean {
   return (
     state.debitUnitOf(record, at) === state.unit || state.creditUnitOf(record, at) === state.unit
@@ -47,8 +48,9 @@ export function touches(state: LedgerState, record: Uint32Array, at: number): bo
 }
 
 /**
- * Tells what is known of the member's id here, be it of another unit's accounts; OK: nothing.
- * `event` is its number in the entry.
+ * Returns the status of a chain member whose id this unit already knows, or OK if the id is new
+ * here. Applies even if the member's accounts are in other units. `event` is its index in the log
+ * entry.
  */
 export function statusOfId(
   state: LedgerState,
@@ -75,7 +77,11 @@ export function statusOfId(
   }
 }
 
-/** What a post or void leaves out is compared as its pending transfer's, if that is here. */
+/**
+ * Compares a repeated chain member with the stored row at `s`, and returns `exists` or the first
+ * difference. Fields that a post or void omits are taken from its pending transfer, if that is in
+ * this unit.
+ */
 function statusOfExisting(
   state: LedgerState,
   record: Uint32Array,
@@ -87,7 +93,7 @@ function statusOfExisting(
   const { ids } = state;
   let pending: IdStatus = IdStatus.none;
   if (resolves(record, at)) {
-    // The row of an earlier member for other units has resolved nothing here.
+    // A placeholder row, of an earlier member with no side here, has resolved nothing in this unit.
     pending = touches(state, stored, s)
       ? ids.locateResolved(record, at + W.pendingId, event, stored, s)
       : ids.locatePending(record, at + W.pendingId, event);
@@ -102,8 +108,9 @@ function statusOfExisting(
 }
 
 /**
- * Returns the number of the clearing account that the member's leg is to be on here, if it has one
- * (chooseClearing). Must be called in an open Chain only.
+ * Returns the number of the clearing account for a chain member's side in another unit, and creates
+ * the account if needed. Returns 0 if both sides are in one unit. The chain's undo log must be
+ * open.
  */
 export function chooseMembers(state: LedgerState, record: Uint32Array, at: number): number {
   const debitUnit = state.debitUnitOf(record, at);
@@ -117,9 +124,9 @@ export function chooseMembers(state: LedgerState, record: Uint32Array, at: numbe
 }
 
 /**
- * Tests the member by all rules of this unit's accounts, which it touches, and books it if they
- * allow that. Must be called in an open Chain only. `clearing` comes from chooseMembers. If
- * the member balances, `state.asked` has its own amount.
+ * Checks a chain member against this unit's accounts, books it if the rules pass, and returns its
+ * status. The chain's undo log must be open. `clearing` comes from `chooseMemberClearing`. For a
+ * balancing member, `state.wanted` must hold the requested amount.
  */
 export function tryMember(
   state: LedgerState,
@@ -145,7 +152,10 @@ export function tryMember(
   return CREATED;
 }
 
-/** A clearing account has the record's ledger, so that the other account alone can differ. */
+/**
+ * Checks that a chain member and both its accounts have the same ledger. A clearing account always
+ * has the record's ledger, so `other` says what is known of the real account in the other unit.
+ */
 function statusOfLedgers(
   { accounts }: LedgerState,
   record: Uint32Array,
@@ -163,7 +173,10 @@ function statusOfLedgers(
     : TransferStatus.accounts_must_have_the_same_ledger;
 }
 
-/** The chain is decided: the member is booked, or nothing is left of it. */
+/**
+ * Applies a multi-unit chain's decision to the open member at `slot`: books its local sides if
+ * `decided` is CREATED, or records its id as failed after a transient refusal.
+ */
 export function settleMember(
   state: LedgerState,
   place: OpenPlace,

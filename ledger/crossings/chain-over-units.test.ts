@@ -48,7 +48,7 @@ const statuses = (results: readonly { status: number }[] | null) =>
   results?.map(({ status }) => status) ?? null;
 
 describe('a chain over units', () => {
-  it('is booked whole: later members spend what earlier ones bring, and nobody sees it before', () => {
+  it('is booked atomically: later members spend what earlier ones bring, and nothing shows before', () => {
     const units = world();
     const opened = units.begin(1, LOAN);
     expect(statuses(opened)).toEqual(Array(2).fill(InternalStatus.crossing_opened));
@@ -69,7 +69,7 @@ describe('a chain over units', () => {
     expect(statuses(units.begin(1, LOAN))).toEqual([exists, linked_event_failed]);
   });
 
-  it('ends what is pending here though it has ended another of that id elsewhere before', () => {
+  it('resolves a local pending transfer after resolving another with that id in another unit', () => {
     const units = world();
     const ends = [2, 1].map((unit) => {
       const sides = { debit: accountIn(unit, 0), credit: accountIn(unit, 1) };
@@ -85,7 +85,7 @@ describe('a chain over units', () => {
     expect(units.of(2).account(customer)).toMatchObject({ creditsPosted: 6n });
   });
 
-  it('adds up though a client has used the id of its post for something else, where only the far side of it is', () => {
+  it("balances although a client has reused its post's id in the unit that has only the post's credit side", () => {
     const units = world();
     const sides = { debit: bank, credit: accountIn(2, 0) };
     const reserve = transferOf({ id: 90n, ...sides, amount: 9n, flags: pending });
@@ -103,7 +103,7 @@ describe('a chain over units', () => {
     units.checkCut();
   });
 
-  it('repeated and late messages change nothing, over restarts too', () => {
+  it('is unaffected by repeated and late messages, also across restarts', () => {
     const units = world(0);
     units.begin(1, LOAN);
     const [first] = units.asks(1);
@@ -132,7 +132,7 @@ describe('a chain over units', () => {
     expect(units.of(3).account(fees)!.creditsPosted).toBe(3n);
   });
 
-  it('refuses a chain that is not imported among events that are', () => {
+  it('is refused if it is not imported but its request is', () => {
     const units = world();
     const events = chainOf({ debit: bank, credit: customer }, { debit: customer, credit: fees });
     const request = { kind: 'transfers', events, balances: false, overUnits: true } as const;
@@ -146,7 +146,7 @@ describe('a chain over units', () => {
   it.each([
     ['was reserved before', false],
     ['it reserves itself', true],
-  ])('may let go of all that an account can hold, which %s, and move as much', (_, isOwn) => {
+  ])('may release the most that an account can hold, which %s, and move as much', (_, isOwn) => {
     const units = world();
     const [vault, till] = [accountIn(1, 0), accountIn(3, 0)];
     const most = 2n ** 128n - 1n;
@@ -172,7 +172,7 @@ describe('a chain over units', () => {
     expect(units.of(3).account(till)).toMatchObject({ creditsPending: 0n, creditsPosted: most });
   });
 
-  it('keeps the money that it was found to have from an overdrawing debit', () => {
+  it('protects its earmarked money from an overdrawing debit', () => {
     const units = world();
     const [till, flags] = [accountIn(2, 0), TransferFlag.overdrawing];
     const apply = (fields: Partial<TransferFields>) =>
@@ -188,7 +188,7 @@ describe('a chain over units', () => {
     expect(apply(forced)).toEqual([created]);
   });
 
-  it('gives way to an open crossing of one of its ids, or two could wait for each other', () => {
+  it('aborts if an open crossing has one of its ids, to avoid deadlock', () => {
     const units = world();
     const there = transferOf({ id: 2n, debit: customer, credit: fees, amount: 0n });
     units.of(2).apply({ kind: 'transfers', events: [there], balances: false });

@@ -1,8 +1,9 @@
-/**
- * A chain goes first to the unit of its first debit account, and then to all others that it touches,
- * ascending. A doomed one (doubt.ts) ascends through the units that test anything before the failure,
- * and ends in the one that found it.
- */
+// The order in which a linked chain visits its units. It starts in the unit of its first debit
+// account, and then visits the other units that it touches in ascending order. An attempt that
+// confirms a provisional refusal (doubt.ts) ascends through the units that check anything before
+// the failure, and ends in the unit that found it.
+
+/** Not a unit: the position before the first and after the last unit on a chain's route. */
 import { doubtedMember, doubtedStatus, doubtingUnit, isSearch, Rank, rankOf } from '../doubt.ts';
 import { CrossingKind, TransferWord } from '../layout.ts';
 import { resolves } from '../row-kind.ts';
@@ -16,13 +17,18 @@ export const NO_UNIT = 0;
 type Records = Pick<Members, 'words' | 'at' | 'stride'>;
 
 interface Owners {
-  /** Returns the unit that owns the account id at that word. */
+  /** Returns the unit that owns the account id at `at`. */
   ownerOf(words: Uint32Array, at: number): number;
-  /** Has every unit at least once. */
+  /**
+   * The owning unit of each hash slot, so every unit appears at least once. Null before
+   * initialisation.
+   */
   readonly slots: Iterable<number> | null;
 }
 
-/** Returns the unit that this one asks; NO_UNIT: this is the last one. */
+/**
+ * Returns the unit after this one on a multi-unit chain's route, or NO_UNIT if this is the last.
+ */
 export function nextUnit(state: LedgerState, members: Members): number {
   const { kind, words, stride, count, doubt } = members;
   if (doubt !== 0) {
@@ -45,12 +51,15 @@ export function nextUnit(state: LedgerState, members: Members): number {
       touch(state.creditUnitOf(words, at));
     }
   }
-  // Each unit has a part of a spread account. The slots are walked only once, for there are many.
+  // A spread account has a part in every unit. The slot table is long, so scan it only once.
   if (isEverywhere) state.slots?.forEach(touch);
   return next;
 }
 
-/** Returns the unit that follows `after` on the route of a doomed chain, or its first after NO_UNIT. */
+/**
+ * Returns the unit after `after` on the route of an attempt that confirms a provisional refusal.
+ * Pass NO_UNIT to get the first. The route ends in the unit that found the refusal.
+ */
 export function doomedUnitAfter(
   after: number,
   records: Records,
@@ -63,7 +72,10 @@ export function doomedUnitAfter(
   return later.length === 0 ? last : Math.min(...later);
 }
 
-/** Every unit that might find an earlier failure than this unit's has tested the chain. */
+/**
+ * Whether this unit's refusal of a chain member is final: every unit that could find a refusal of
+ * higher precedence has already checked the chain.
+ */
 export function isFirstFailure(
   state: LedgerState,
   members: Members,
@@ -74,20 +86,23 @@ export function isFirstFailure(
   return units.every((unit) => hasTested(state, members, unit));
 }
 
-/** That unit comes before this one on the chain's route, or is this one. */
+/** Whether `unit` is this unit, or precedes it on the chain's route. */
 export function hasTested(state: LedgerState, members: Members, unit: number): boolean {
   if (unit === state.unit) return true;
   if (members.doubt !== 0) {
     const last = doubtingUnit(members.doubt);
     return state.unit === last || (unit !== last && unit < state.unit);
   }
-  // A chain that begins without a debit account may be sent to any unit, and fails there.
+  // A chain whose first debit account id is invalid may be sent to any unit, and fails there.
   if (isNobodys(members.words, debitHome(members.words, members.at))) return false;
   const first = firstUnitOf(state, members);
   return unit === first || (state.unit !== first && unit < state.unit);
 }
 
-/** Lists the units that have rules to test before the one by which `finder` refuses that member. */
+/**
+ * Returns the units that have rules to check before the rule by which unit `finder` refuses chain
+ * member `member` with `status`.
+ */
 function unitsBefore(
   { words, at, stride }: Records,
   member: number,

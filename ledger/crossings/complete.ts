@@ -40,10 +40,13 @@ const W = TransferWord;
 const F = TransferFlag;
 
 /**
- * Completes a crossing in the unit where it started: as the other unit has decided, it is booked or
- * nothing is left of it. The result has the timestamp at which the transfer began, which is the
- * transfer's. An expiry was booked before: then only the crossing is closed. `amount` is what the
- * other unit has booked, if it was the one to find out.
+ * The last step of the two-phase commit: applies the deciding unit's `farStatus` in the unit where
+ * a cross-unit transfer started, by booking it or dropping its reservation. Idempotent: a repeat
+ * returns `already_complete`.
+ *
+ * The result has the timestamp at which the transfer was prepared. An expiry, or a post or void
+ * that was only announced, is booked already, so only its crossing is closed. `amount` is what the
+ * deciding unit booked of a transfer that balances both sides.
  */
 export function complete(
   state: LedgerState,
@@ -127,7 +130,10 @@ function bookEarmarked(state: LedgerState, place: OpenPlace, amount: Uint32Array
   }
 }
 
-/** Books the transfer, or gives back its `hold`. What a pending transfer reserved stays so. */
+/**
+ * Finishes a cross-unit transfer that a `reservation` row holds as pending (old rule versions
+ * only): books it, or releases the amount. A booked pending transfer keeps the amount pending.
+ */
 function settleHold(state: LedgerState, words: Uint32Array, row: number, decided: number): void {
   const record = row + OpenRowWord.record;
   const otherUnit = words[row + OpenRowWord.farUnit]!;

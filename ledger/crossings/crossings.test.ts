@@ -47,7 +47,7 @@ function completes(sequence: bigint, status: number): Command {
 }
 
 describe('a crossing', () => {
-  it('repeated: the far unit gives the same answer and moves no money twice', () => {
+  it('is idempotent: on a repeat the far unit returns the same answer and moves no money', () => {
     const { home, far } = pair();
     home.apply(transfers(VALID));
     const decide = decides(home);
@@ -61,7 +61,7 @@ describe('a crossing', () => {
     expect(home.account(debit)!.debitsPosted).toBe(10n);
   });
 
-  it('prepared late: a decide that arrives after its crossing is finished does nothing', () => {
+  it('ignores a decide that arrives after the crossing is finished', () => {
     const { home, far } = pair();
     home.apply(transfers(VALID));
     const late = decides(home);
@@ -76,14 +76,14 @@ describe('a crossing', () => {
     expect(far.account(credit)!.creditsPosted).toBe(20n);
   });
 
-  it('cancelled before it was prepared: only a decision releases, so a refusal is final', () => {
+  it('is released only by a decision, so a refusal is final', () => {
     const { home, far } = pair();
     home.apply(transfers({ ...VALID, credit: limited }));
     const decide = decides(home);
     const [refused] = far.apply(decide);
     expect(refused!.status).toBe(TransferStatus.exceeds_debits);
-    // The account can take the amount now, but the attempt has its answer, and its id is burnt in
-    // both units.
+    // The account can take the amount now, but the attempt is decided, and its id is recorded as
+    // failed in both units.
     far.apply(transfers(transferOf({ id: 60n, debit: limited, credit, amount: 100n })));
     const [again] = far.apply(decide);
     expect(again!.status).toBe(TransferStatus.exceeds_debits);
@@ -98,7 +98,7 @@ describe('a crossing', () => {
     expect(elsewhere!.status).toBe(TransferStatus.id_already_failed);
   });
 
-  it('refused for good reason but not for ever: its id may be used again, in the same entry too', () => {
+  it('frees its id after a refusal that is not transient, even within the same entry', () => {
     const { home, far } = pair(0);
     // A greater id leaves memory first, so that only a look-up can tell that 50 is new.
     home.apply(transfers(transferOf({ id: 999n, debit, credit: accountIn(1, 1) })));
@@ -116,7 +116,7 @@ describe('a crossing', () => {
     ]);
   });
 
-  it('of one id from two units at once: both give way, and neither waits for the other', () => {
+  it('aborts in both units if both start one with the same id, and neither waits for the other', () => {
     const { home, far } = pair();
     home.apply(transfers(VALID));
     far.apply(transfers({ ...VALID, debit: credit, credit: debit }));
@@ -144,7 +144,7 @@ describe('a crossing', () => {
     expect(home.finishedThrough(2)).toBe(3n);
   });
 
-  it('that comes and goes between two folds never reaches the books, nor does its decision', () => {
+  it('that opens and closes between two write batches is never stored, nor is its decision', () => {
     const { home, far } = pair();
     home.batch('once');
     far.batch('once');
@@ -157,7 +157,7 @@ describe('a crossing', () => {
     expect(far.forgetful.takeWriteBatch()).toMatchObject({ decisions: none });
   });
 
-  it('is waited for by a post of its id; nothing is burnt meanwhile', () => {
+  it('makes a post of its id wait, without recording a failed id', () => {
     const { home } = pair();
     home.apply(transfers(VALID));
     const post = transferOf({ id: 60n, debit, credit: 0n, pendingId: VALID.id, flags: 1 << 2 });
@@ -194,7 +194,7 @@ describe('a crossing', () => {
     }
   });
 
-  it('into a slot that the far unit does not own is released, to be asked again', () => {
+  it('to a hash slot that the far unit does not own is released, to be retried', () => {
     const { home, far } = pair();
     home.apply(transfers(VALID));
     const { kind, record: sent } = home.openCrossings()[0]!;

@@ -22,14 +22,16 @@ import { recordDecision } from './record-decision.ts';
 const W = TransferWord;
 const S = TransferStatus;
 
-/** This is never written. */
+/** An amount of 0. Read-only. */
 const NOTHING = new Uint32Array(4);
 
 /**
- * Decides a crossing in the unit that it comes to: the whole record is tested by all rules of that
- * side and, if they allow it, booked against the other unit's clearing account. The resolution of a
- * pending transfer is followed instead. The same attempt gets the same answer, until the other unit
- * has said that it has completed it. The answer's timestamp is the decision's.
+ * The commit point of the two-phase commit: checks a cross-unit transfer against this unit's side,
+ * and books it against a clearing account or refuses it. A post, void or expiry that the other unit
+ * has booked is applied without checks.
+ *
+ * Idempotent: a repeated `sequence` gets the recorded answer, until the originating unit
+ * acknowledges it. The result has the decision's timestamp.
  */
 export function decide(
   state: LedgerState,
@@ -59,7 +61,7 @@ export function decide(
   const isBooked = status === S.created;
   outcome.reset(isBooked ? state.lastRowLo : time.lo, isBooked ? state.lastRowHi : time.hi);
   outcome.crossing(otherUnit, sequence);
-  // Nothing is decided yet: the home unit will ask again.
+  // Record no decision: the originating unit will ask again.
   if (status === InternalStatus.in_flight) {
     state.untracedIndex = state.index;
     return status;
@@ -94,7 +96,7 @@ function repeat(
   return status;
 }
 
-/** The result may show the account of this side. */
+/** Selects this unit's account of the transfer, so that the result can include its balances. */
 function showOwn(
   { accounts, outcome }: LedgerState,
   record: Uint32Array,
@@ -114,20 +116,20 @@ function outcomeOf(
 ): number {
   const isDebit = startsAtCredit(record, at);
   const ownAt = at + (isDebit ? W.debitAccountId : W.creditAccountId);
-  // The slot is another unit's by now: the home unit gives back what it reserved, and the client's
-  // gateway asks again.
+  // Another unit owns the account. The originating unit drops its reservation, and the gateway
+  // retries.
   if (!state.owns(record, ownAt)) return InternalStatus.wrong_unit;
   const { ids } = state;
   const idAt = at + W.id;
   const known = ids.locate(ids.hashOf(record, idAt), record, idAt, event, state.ruleVersion);
   if (known === IdStatus.failed || known >= IdStatus.archived) return statusWithoutRow(known);
   if (known === IdStatus.open && state.isSerializable) return InternalStatus.undecided;
-  // A chain never waits for anybody here, so that it can be waited for.
+  // Under old rules a chain never waits in this unit, so waiting for it can't deadlock.
   if (known === IdStatus.open && isOfChain(ids.foundWords, ids.foundAt)) {
     return InternalStatus.in_flight;
   }
-  // The id is that of a row, or of an open crossing of our own, and so of another transfer: a
-  // client used one id twice. An open one must not be waited for, or two units could wait for each
+  // The id belongs to a row or to an open crossing of this unit, so a client has used it for two
+  // transfers. Refuse rather than wait for an open one, because two units could wait for each
   // other.
   if (known !== IdStatus.none) return statusOfKnown(state, record, at);
   const own = state.accounts.find(record, ownAt);
@@ -156,8 +158,9 @@ function outcomeOf(
 }
 
 /**
- * Books the transfer on `own`, the account that this unit has, against that clearing account of the
- * other unit. `kindFlags` are bits of RowKindFlag.
+ * Books this unit's side of a cross-unit transfer: on the account `local`, against the clearing
+ * account for `otherUnit`. `hash` is that of the transfer's id, and `kindFlags` are RowKindFlag
+ * bits.
  */
 export function bookSide(
   state: LedgerState,
@@ -182,15 +185,18 @@ export function bookSide(
   if (isPending(record, at)) notePendingSide(state, record, at, isDebit);
 }
 
-/** The record is that of an open crossing. */
+/**
+ * Whether the record at `record`, which must be inside an open crossing's row, is a transfer of a
+ * multi-unit chain.
+ */
 function isOfChain(words: Uint32Array, record: number): boolean {
   return kindOf(words, record - OpenRowWord.record) === CrossingKind.chain;
 }
 
 function statusOfKnown(state: LedgerState, record: Uint32Array, at: number): number {
   const status = existingTransferStatus(record, at, state.ids.foundWords, state.ids.foundAt);
-  // Giving back what was credited already would make money. An attempt that succeeded is answered
-  // by `repeat`.
+  // A refusal makes the originating unit release the amount, which would create money if it was
+  // credited here already. `repeatDecision` answers the repeats of a booked attempt.
   invariant(status !== S.exists, 'a transfer crossed twice');
   return status;
 }

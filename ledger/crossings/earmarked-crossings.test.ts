@@ -56,7 +56,7 @@ describe('a transfer between units that balances both sides', () => {
     return units;
   }
 
-  it('is told the same amount by the same attempt, whatever has come to the account since', () => {
+  it('gets the same amount on a repeated decide, however the account has changed since', () => {
     const units = funded(3n, 10n);
     book(units, 2, event);
     const [asked] = units.asks(2);
@@ -86,7 +86,7 @@ describe('an import between units', () => {
     });
   const newest = (units: Units, unit: number) => units.of(unit).plain.lastRowTimestamp;
 
-  it('has the given timestamp in both units, and leaves room for what comes after it', () => {
+  it('has the given timestamp in both units, and does not prevent later imports', () => {
     const units = unitsWithAccounts();
     const first = past(units);
     book(units, 1, imported(1n, first));
@@ -100,7 +100,7 @@ describe('an import between units', () => {
     expect(book(units, 1, local)[0]!.status).toBe(S.created);
   });
 
-  it('is booked right after what came while it was on its way', () => {
+  it('is booked right after the rows that were booked while it was open', () => {
     const units = unitsWithAccounts();
     const first = past(units);
     book(units, 1, imported(1n, first), imported(2n, first + 9n, { credit: bank }));
@@ -109,7 +109,7 @@ describe('an import between units', () => {
     expect(book(units, 1, imported(1n, first))[0]!.timestamp).toBe(first);
   });
 
-  it('is refused by the unit that has newer rows, be it the second one, and its id stays free', () => {
+  it('is refused by a unit that has newer rows, even the second one, and its id stays free', () => {
     const units = unitsWithAccounts();
     const first = past(units);
     book(units, 2, imported(9n, first + 5n, { debit: shop }));
@@ -124,7 +124,7 @@ describe('an import between units', () => {
     expect(book(units, 1, imported(2n, first + 6n))[0]!.status).toBe(regresses);
   });
 
-  it('is newer than each account by the unit that has it, and older than the clocks of both', () => {
+  it("must be newer than each account, as checked by its unit, and older than both units' clocks", () => {
     const units = unitsWithAccounts();
     const first = past(units);
     const late = accountIn(2, 2);
@@ -164,7 +164,7 @@ describe('an import between units', () => {
   });
 });
 
-it('imports, and transfers that balance both sides, do not cross by the first rules', () => {
+it('imports, and transfers that balance both sides, do not cross under the first rule version', () => {
   const units = new Units(0, RuleVersion.first);
   const unit = units.of(2);
   unit.apply({ kind: 'accounts', events: [accountOf({ id: payee })], balances: false });

@@ -17,9 +17,9 @@ import { addToColumn, bookMovement, noteResolved, rowTime } from '../transfers/p
 import { isPinned } from '../transfers/undecided.ts';
 
 /**
- * The home unit has posted or voided a pending transfer, or let it expire, and this far unit does
- * the same. There is nothing to test, for it can't refuse. Returns `in_flight` if it can't follow
- * yet.
+ * Applies, on the credit side of a cross-unit pending transfer, the post, void or expiry that the
+ * debit (home) unit has booked. It can't be refused. Returns CREATED, or `in_flight` if it must be
+ * retried later.
  */
 export function followHome(
   state: LedgerState,
@@ -31,7 +31,7 @@ export function followHome(
 ): number {
   const { ids } = state;
   const known = ids.locatePending(record, at + claimedWordOf(kind), event);
-  // The pending transfer started here, and the other unit's answer is still on its way.
+  // The pending transfer started here, and the other unit's decision has not arrived yet.
   if (known === IdStatus.open) return InternalStatus.in_flight;
   const pending = ids.foundWords;
   const p = ids.foundAt;
@@ -42,7 +42,7 @@ export function followHome(
   invariant(ids.stateOf(pending, p) === PendingState.pending, 'a pending transfer has ended twice');
   const credit = state.accounts.find(pending, p + TransferWord.creditAccountId);
   invariant(credit !== NO_ACCOUNT, 'a pending transfer lost its credit account');
-  // The crossing that has pinned the account waits for nobody.
+  // The open crossing that pins the account never waits for anything, so this can't deadlock.
   if (isPinned(state, credit)) {
     state.priorities.claim(credit, ticketOf(state));
     return InternalStatus.in_flight;

@@ -24,8 +24,8 @@ const debit = accountIn(1, 0);
 const elsewhere = Number(accountIn(2, 0));
 
 /**
- * Makes unit 1 with crossings to unit 2 that nobody answers: so many resolutions, the last of that
- * sequence.
+ * Returns unit 1 with unanswered crossings to unit 2: the given number of resolutions, the last
+ * with the given sequence.
  */
 function waiting(
   open: number,
@@ -63,7 +63,7 @@ function waiting(
 it.each([
   ['as many are open as there may be', OPEN_MAX, OPEN_MAX],
   ['one is open for longer than all others take that may be remembered', 1, UNFINISHED_MAX],
-])('what would cross waits while %s', (_, open, last) => {
+])('new crossings wait while %s', (_, open, last) => {
   const apply = waiting(open, last);
   const accounts = [debit, accountIn(1, 1)].map((id) => accountOf({ id }));
   apply({ kind: 'accounts', events: accounts, balances: false });
@@ -91,7 +91,7 @@ it.each([
   ]);
 });
 
-it('by the first rules nothing waited, and a log of that time is applied so', () => {
+it('nothing waits under the first rule version, so its logs replay unchanged', () => {
   const apply = waiting(OPEN_MAX, OPEN_MAX, RuleVersion.first);
   apply({ kind: 'accounts', events: [accountOf({ id: debit })], balances: false });
   const events = [transferOf({ id: 1n, debit, credit: accountIn(2, 0) })];

@@ -19,37 +19,61 @@ import { readSafeU64 } from '../words.ts';
 
 export { isLinked };
 
-/** These flags pass from one unit to the next. The others are each unit's own. */
+/**
+ * The OpenFlag bits that a chain member carries to the next unit. The other bits are local to each
+ * unit.
+ */
 const PASSED_ON = OpenFlag.doomed | OpenFlag.otherLedger | OpenFlag.guessed;
 const NO_AMOUNTS = new Uint32Array(0);
 
-/** A chain lies in an entry as records that are `stride` words apart. */
+/**
+ * The members of one linked chain that spans units: records in a log entry, `stride` words apart,
+ * and this unit's working state for each.
+ */
 export interface Members {
-  /** The kind is CrossingKind.chain or CrossingKind.account. */
+  /** CrossingKind.chain for transfers, or CrossingKind.account for new accounts. */
   readonly kind: number;
   readonly words: Uint32Array;
-  /** The first record is at this word. */
+  /** Offset of the first record in `words`. */
   readonly at: number;
   readonly stride: number;
   readonly count: number;
-  /** The first member is event number `event` of its entry. */
+  /** Index of the first member among the events of its log entry. */
   readonly event: number;
-  /** These are the chain's hints (HintWord). */
+  /**
+   * The request's priority ticket: a 16-bit time at which a unit first saw it. 0: the request is
+   * new.
+   */
   readonly ticket: number;
+  /** The provisional refusal that this attempt is to confirm, or 0 for an ordinary attempt. */
   readonly doubt: number;
+  /**
+   * Each member's bounds on what earlier, unfinished events of the request may do to its accounts.
+   */
   readonly earlier: Int32Array;
-  /** Each member has these bits of OpenFlag, and its leg is on this clearing account here. */
+  /** Each member's OpenFlag bits. */
   readonly flags: Uint8Array;
+  /**
+   * For each member, the number of the local clearing account that represents its side in another
+   * unit.
+   */
   readonly clearings: Uint8Array;
   /**
-   * If any member balances, each has a u128 in both: what it is to move as far as is known, and what
-   * it has asked for.
+   * For each balancing member, the amount (u128) that it is currently assumed to move. Empty if no
+   * member balances.
    */
   readonly amounts: Uint32Array;
+  /**
+   * For each balancing member, the amount (u128) that the client requested. Empty if no member
+   * balances.
+   */
   readonly requested: Uint32Array;
 }
 
-/** Reads the chain that begins with event `first` of a gateway's sub-batch. */
+/**
+ * Reads the multi-unit chain that starts at event `first` of a gateway's sub-batch. `event` is the
+ * index in the log entry of the sub-batch's first event.
+ */
 export function requestedMembers(
   subBatch: SubBatch,
   words: Uint32Array,
@@ -72,7 +96,10 @@ export function requestedMembers(
   return members;
 }
 
-/** Reads the chain that begins with item `first` of a `decide`. */
+/**
+ * Reads the multi-unit chain that starts at item `first` of another unit's `decide` sub-batch.
+ * `event` is the index in the log entry of the sub-batch's first item.
+ */
 export function askedMembers(
   subBatch: SubBatch,
   words: Uint32Array,
@@ -100,12 +127,18 @@ export function askedMembers(
   return members;
 }
 
-/** Returns the sequence of a member that another unit has sent. */
+/**
+ * Returns the sequence number under which another unit sent chain member `member`. Only for chains
+ * read from a `decide` sub-batch.
+ */
 export function sequenceOf({ words, at, stride }: Members, member: number): number {
   return readSafeU64(words, at + member * stride - DecideItemWord.record + DecideItemWord.sequence);
 }
 
-/** The chain ends with the first of `countMax` records that isn't linked. */
+/**
+ * Reads a chain from the record at `at` up to the first record that is not linked, or `countMax`
+ * records.
+ */
 function membersAt(
   kind: number,
   words: Uint32Array,

@@ -31,7 +31,7 @@ function resolving(id: bigint, flags: number, fields: Partial<TransferFields> = 
   });
 }
 
-/** A pair is two units with an account each, and what their leaders say to each other. */
+/** Two units with an account each, and the messages that their leaders exchange. */
 class Pair {
   readonly home = new UnitUnderTest(1, 0);
   readonly far = new UnitUnderTest(2, 0);
@@ -62,7 +62,7 @@ class Pair {
     return this.home.apply({ kind: 'complete', farUnit: 2, items, balances: true })[0]!.status;
   }
 
-  /** Completes whatever is open, and returns what clients are told. */
+  /** Completes whatever is open, and returns the results for the clients. */
   settle(): number[] {
     const decided = this.far.apply(this.decides());
     return decided.map(({ sequence, status }) => this.complete(sequence, status));
@@ -90,7 +90,7 @@ class Pair {
 }
 
 describe('a pending transfer between units', () => {
-  it('expires by its home unit, on both sides, but not before the transfer itself is complete', () => {
+  it("expires on both sides by its home unit's clock, but not before its own crossing is complete", () => {
     const pair = new Pair();
     pair.book(HOLD);
     pair.home.advanceTo(pair.home.now + 6n * SECOND_NS);
@@ -107,7 +107,7 @@ describe('a pending transfer between units', () => {
     expect(pair.book(late)).toEqual([TransferStatus.pending_transfer_expired]);
   });
 
-  it('is posted once, however often the far unit is asked, and late words of it do nothing', () => {
+  it('is posted once, however often the far unit is asked, and late messages do nothing', () => {
     const pair = new Pair();
     pair.book(HOLD);
     pair.settle();
@@ -146,7 +146,7 @@ describe('a pending transfer between units', () => {
     expect(pair.book(post)).toEqual([InternalStatus.crossing_opened]);
   });
 
-  it('is not resolved in a chain, and nothing is burnt', () => {
+  it('is not resolved in a local chain, and no id is recorded as failed', () => {
     const pair = new Pair();
     pair.book(HOLD);
     pair.settle();

@@ -1,7 +1,8 @@
 /**
- * The three steps of a crossing (reserve.ts) for a transfer without flags, of an amount that can
- * overflow nothing, between two ordinary accounts. Nearly all crossings are of this kind. Each
- * function either does exactly what the general path would, or does nothing and returns false.
+ * The fast path for the three steps of a cross-unit transfer (reserve.ts). It takes transfers
+ * without flags between two ordinary accounts, with amounts too small to overflow, which nearly all
+ * are. Each function either does exactly what the general path would, or books nothing and returns
+ * false.
  */
 
 import { BLOCKED } from '../block.ts';
@@ -37,10 +38,14 @@ import { copy, isZero } from '../u128.ts';
 const W = TransferWord;
 const E = EarmarkWord;
 const CLOSED_OR_BLOCKED = AccountFlag.closed | BLOCKED;
-/** These are all flags of a transfer that change what it does. */
+/** The transfer flags that rule out the fast path: all except `noted`. */
 const SPECIAL = ~TransferFlag.noted;
 
-/** Opens the crossing of an event whose credit account is not here. `hash` is that of its id. */
+/**
+ * Fast path of the prepare step: earmarks (reserves) the amount of a transfer whose credit account
+ * is in another unit, and opens its crossing. Returns false if the general path must handle it.
+ * `hash` is that of the transfer's id.
+ */
 export function openIfPlain(
   state: LedgerState,
   words: Uint32Array,
@@ -76,7 +81,10 @@ export function openIfPlain(
   return true;
 }
 
-/** Books the far side of the transfer record at `at`, which has the timestamp of its home unit. */
+/**
+ * Fast path of the decide step: books the credit side of the cross-unit transfer at `at`, and
+ * records the decision. Returns false if the general path must handle it.
+ */
 export function decideIfPlain(
   state: LedgerState,
   channel: Channel,
@@ -115,7 +123,11 @@ export function decideIfPlain(
   return true;
 }
 
-/** Books the home side of a crossing that the far unit has booked. `hash` is that of its id. */
+/**
+ * Fast path of the complete step: books the debit side of a cross-unit transfer that the other unit
+ * has booked. Returns false if the general path must handle it. `hash` is that of the transfer's
+ * id.
+ */
 export function completeIfPlain(
   state: LedgerState,
   channel: Channel,
@@ -149,8 +161,10 @@ export function completeIfPlain(
 }
 
 /**
- * Returns the channel's only clearing account for the record's ledger, if `own` is an open, ordinary
- * account of that ledger and all numbers are below 2^96. Else it returns NO_ACCOUNT.
+ * Returns the clearing account for a cross-unit transfer on the fast path, or NO_ACCOUNT if it does
+ * not qualify. `local` must be an open, unblocked, ordinary account of the record's ledger, that
+ * ledger must have exactly one clearing account for the other unit, and amount and balances must be
+ * below 2^96.
  */
 function plainClearing(
   state: LedgerState,
@@ -196,7 +210,10 @@ function highWords(page: Uint32Array, row: number): number {
   );
 }
 
-/** Adds or removes the earmarks that transfers/earmark.ts gives such a crossing. */
+/**
+ * Adds (`sign` 1) or removes (-1) the earmarks (reservations) of a fast-path cross-unit transfer.
+ * Must match what transfers/earmark.ts computes for it.
+ */
 function changeEarmarks(
   { earmarks, timeouts }: LedgerState,
   debit: AccountHandle,

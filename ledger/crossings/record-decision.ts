@@ -5,9 +5,9 @@ import type { LedgerState } from '../state/state.ts';
 import { CREATED } from '../status.ts';
 
 /**
- * Records what this unit answers to another one from now on: with the row's timestamp if it has
- * booked one, and with the current time else, and for all members of a chain. `amount` is as in
- * DecisionRowWord.
+ * Records this unit's final answer to a cross-unit request, so that a repeat gets the same one. A
+ * booked single transfer gets its row's timestamp, and all else the current time. `amount` is what
+ * a transfer that balances both sides booked.
  */
 export function recordDecision(
   state: LedgerState,

@@ -1,30 +1,14 @@
 /**
- * A crossing is a transfer between accounts of two units. It takes three steps, each an event in
- * one unit's log. The unit where it starts, as a rule that of the debit account, tests its side and
- * earmarks the amount (this file). The other unit tests its own side, and books it or refuses
- * (decide.ts). The first unit then books the transfer or drops the earmark (complete.ts). Each side
- * is booked against a clearing account for the other unit, so each unit balances by itself at every
- * step.
+ * A transfer between two units (a crossing) is a two-phase commit in which the last participant
+ * decides. Each step is an event in one unit's log:
  *
- * This is a two-phase commit in which the last participant decides, and the transfer takes effect
- * at that moment. There is no coordinator to lose, since the open crossing and the decision are both
- * replicated state. An earmark shows in no balance and holds up only those whose result could depend
- * on it (transfers/undecided.ts). Whoever has an earmark never waits elsewhere, but gives way, so
- * nobody waits in a circle. No timeout decides anything: while the other unit is away, the earmark
- * stays.
+ * 1. Prepare (this file): the originating unit, usually the debit account's, checks its side and
+ *    earmarks (reserves) the amount.
+ * 2. Decide (decide.ts): the other unit checks its side, and books it or refuses. The transfer
+ *    takes effect here.
+ * 3. Complete (complete.ts): the originating unit books its side, or drops the earmark.
  *
- * The ledger sends nothing. The caller reads the open crossings from the machine, asks until it has
- * an answer, and proposes that (server/core/unit/crossings.ts). Any step may come twice. So
- * crossings to a unit are numbered, that unit repeats its decision on a number until it hears that
- * the crossing is complete, and a second completion does nothing. Meanwhile the transfer's id gets
- * `in_flight` in the unit where it started.
- *
- * Other kinds of crossings use the same numbers and steps: the members of a chain over units
- * (chain-member.ts, machine/chain-over-units.ts), a post or void, which goes as a chain of one, and
- * an expiry, which the far unit can't refuse (follow-home.ts).
- *
- * Rules before RuleVersion.serializable reserved most amounts by a `reservation` row instead, and counted
- * every open crossing as spent. Old logs are still applied so.
+ * Every step is idempotent, because messages may be repeated. README.md explains the protocol.
  */
 
 import { hasFlag, ledgerOf } from '../fields.ts';
@@ -62,8 +46,9 @@ import { copy, equal } from '../u128.ts';
 const F = TransferFlag;
 
 /**
- * Begins a transfer in the unit where its crossing starts, if all rules of that side allow it. `own`
- * is the account there. The transfer is booked when the crossing is complete.
+ * The prepare step of the two-phase commit: checks the rules for `local`, this unit's account of a
+ * cross-unit transfer, reserves the amount and opens the crossing to `otherUnit`. Returns
+ * `crossing_opened`, a refusal, or an internal status that makes the gateway retry.
  */
 export function reserve(
   state: LedgerState,
@@ -83,10 +68,10 @@ export function reserve(
   state.prepares = true;
   const isCredit = startsAtCredit(event, eventAt);
   const [ownDebit, ownCredit] = isCredit ? [NO_ACCOUNT, own] : [own, NO_ACCOUNT];
-  const isBalancing = balances(event, eventAt);
-  if (isBalancing) limitToBalance(state, event, eventAt, ownDebit, ownCredit);
-  const words = isBalancing ? state.stored : event;
-  const at = isBalancing ? 0 : eventAt;
+  const isCapped = balances(event, eventAt);
+  if (isCapped) limitToBalance(state, event, eventAt, ownDebit, ownCredit);
+  const words = isCapped ? state.stored : event;
+  const at = isCapped ? 0 : eventAt;
   const ledger = ledgerOf(words, at);
   if (state.accounts.ledgerOf(own) !== ledger) {
     return TransferStatus.transfer_must_have_the_same_ledger_as_accounts;
@@ -122,7 +107,7 @@ export function reserve(
   if (hasFlag(words, at, isCredit ? F.closingCredit : F.closingDebit)) setClosed(state, own, true);
   const reservation = rowKindOn(RowKind.reservation, clearing);
   bookMovement(state, words, at, debit, credit, reservation, otherUnit);
-  if (isBalancing && !equal(words, amount, event, eventAt + TransferWord.amount)) {
+  if (isCapped && !equal(words, amount, event, eventAt + TransferWord.amount)) {
     noteRequested(state, event, eventAt + TransferWord.amount);
   }
   earmark(state, openCrossing(state, otherUnit, CrossingKind.transfer, asks, words, at, clearing));

@@ -23,13 +23,13 @@ import { copyRecord } from '../words.ts';
 
 const W = TransferWord;
 
-// A chain over units may post or void a pending transfer. Until the chain is decided that transfer
-// stays as it is, and nobody else resolves it (LedgerState.resolving). What is reserved covers what
-// is posted, so the member can only make room.
+// Posts and voids in chains that span units. Until the chain is decided, the pending transfer is
+// unchanged and locked against other resolutions (`LedgerState.resolving`). The reserved amount
+// covers what is posted, so such a member can only add headroom.
 
 /**
- * Tests the post or void by all rules, and books it if they allow that. Must be called in an open
- * Chain only. The outcome has its timestamp.
+ * Checks a post or void in a multi-unit chain, books it if the rules pass, and returns its status.
+ * The chain's undo log must be open, and `state.outcome` must have the member's timestamp.
  */
 export function tryResolve(
   state: LedgerState,
@@ -54,8 +54,9 @@ export function tryResolve(
 }
 
 /**
- * All rules of the home unit allow a single post or void of the pending transfer that `state.ids`
- * has found. It goes to the far unit as a chain of one, because the credit account may be closed.
+ * Prepares a single post or void of the cross-unit pending transfer that `state.ids` has just
+ * found, after this unit's rules have passed. It is sent as a chain of one, so that the credit unit
+ * can refuse it if its account is closed.
  */
 export function openResolution(
   state: LedgerState,
@@ -80,9 +81,9 @@ export function openResolution(
 }
 
 /**
- * The chain with the member open at `place` is prepared. The member's row tells what is pending,
- * for a seal can't look that up. A pending transfer that the chain itself makes has no row any
- * more: it is open too.
+ * Copies the pending transfer's amount and ledger into the open post or void at `slot`, because an
+ * epoch seal (snapshot) can't look them up. A pending transfer that the same chain creates is read
+ * from its own open crossing.
  */
 export function describeResolution(
   { ids, channels }: LedgerState,
@@ -99,7 +100,10 @@ export function describeResolution(
   page[record + W.ledger] = ids.foundWords[ids.foundAt + W.ledger]!;
 }
 
-/** The chain is decided: the pending transfer is resolved, or may be resolved by others again. */
+/**
+ * Applies a multi-unit chain's decision to the open post or void at `slot`: resumes the pending
+ * transfer's timeout, and books the member if `decided` is CREATED.
+ */
 export function settleResolution(
   state: LedgerState,
   place: OpenPlace,

@@ -48,7 +48,10 @@ import { readSafeU64 } from '../words.ts';
 import { decideChain, prepareChain } from './chain-over-units.ts';
 import { createTransfer } from './create-transfers.ts';
 
-/** Applies all sub-batches of an entry in order, each event at its own timestamp. */
+/**
+ * Applies all sub-batches of a log entry in order. Each event gets its own timestamp, and one
+ * result in `results`.
+ */
 export function applyEntry(
   state: LedgerState,
   entry: Entry,
@@ -150,14 +153,20 @@ function compare({ comparison }: LedgerState, words: Uint32Array, at: number): v
   comparison.compare({ index, a: words[at + 2]! | 0, b: words[at + 3]! | 0 });
 }
 
-/** Two leaders may bring the same horizon, or an outdated one, which changes nothing. */
+/**
+ * Adopts a new archive horizon. Ignores a repeated or outdated one, which a new leader may propose,
+ * and one for an epoch that is not sealed yet.
+ */
 function adoptHorizon({ ids, seals, digest }: LedgerState, horizon: Horizon): void {
   if (horizon.epoch > seals.epoch || !horizon.follows(ids.horizon)) return;
   ids.horizon = horizon;
   for (const word of horizon.words) digest.mix(word);
 }
 
-/** A second unitInit, proposed by a leader that did not know of the first, changes nothing. */
+/**
+ * Stores the owners of the hash slots. Ignores a second `unitInit`, from a leader that did not know
+ * of the first.
+ */
 function initUnit(state: LedgerState, unit: number, words: Uint32Array, at: number): void {
   invariant(unit === state.unit, 'a unitInit is for another unit');
   if (state.slots !== null) return;
@@ -166,7 +175,10 @@ function initUnit(state: LedgerState, unit: number, words: Uint32Array, at: numb
   noteSlots(state, words.subarray(at, at + SLOT_COUNT / 2));
 }
 
-/** Applies a request's events in this unit, its chains whole. */
+/**
+ * Applies a request's accounts or transfers in order, and each linked chain atomically. Transfers
+ * try the fast path first.
+ */
 function createAll(
   state: LedgerState,
   subBatch: SubBatch,
@@ -205,19 +217,19 @@ function createAll(
       const hash = lookAhead.hashes[inBlock]!;
       if (hintsAt !== 0) state.earlier = words[hintsAt + HintWord.earlier + i]! | 0;
       state.prepares = false;
-      // Within a chain accounts must be saved before they change, which bookIfPlain does not do.
+      // The fast path does not save accounts to the undo log, which a chain needs.
       const isOrdinary = !chain.open && !state.isImport && deferred.isEmpty;
       if (isOrdinary && bookIfPlain(state, words, at, event, debit, credit, hash)) status = CREATED;
       else if (isOrdinary && credit < 0 && openIfPlain(state, words, at, event, debit, hash)) {
         status = InternalStatus.crossing_opened;
       }
-      // Rows ascend in time, so no import may overtake another one.
+      // Rows must ascend in time, so an import may not overtake one that will be retried.
       else if (state.isImport && !deferred.isEmpty) status = InternalStatus.in_flight;
       else status = createTransfer(state, words, at, event, debit, credit, hash);
     } else status = createAccount(state, words, at, firstEvent + i);
     if (status !== CREATED) {
       if (chain.open && !chain.broken) chain.break(state, results);
-      // The chain is undone, and of all that it did only this is left.
+      // After the rollback, so that the failed id is all that remains of the chain.
       if (isTransfers) markFailedIfTransient(state, status, words, at);
       isDeferred ||= isTransfers && state.isSerializable && isRepeated(status);
     }
@@ -231,7 +243,7 @@ function createAll(
   }
 }
 
-/** Applies whole chains of a request that touch other units too. */
+/** Prepares each of a request's linked chains that also touch other units. */
 function prepareAll(
   state: LedgerState,
   subBatch: SubBatch,
@@ -247,6 +259,7 @@ function prepareAll(
   }
 }
 
+/** Decides the cross-unit transfers and chains that another unit has prepared. */
 function decideAll(
   state: LedgerState,
   subBatch: SubBatch,
@@ -291,6 +304,7 @@ function decideAll(
   }
 }
 
+/** Applies another unit's decisions to the cross-unit transfers that this unit has prepared. */
 function completeAll(
   state: LedgerState,
   { bodyAt, count, unit, flags }: SubBatch,
@@ -300,7 +314,7 @@ function completeAll(
 ): void {
   invariant(unit !== state.unit, 'a unit completes its own crossing');
   const channel = state.channels.get(unit);
-  // All items are sealed for at once, so that no seal shows a part of a chain.
+  // Seal once, for the latest epoch of all items, so that no seal includes only part of a chain.
   let epoch = 0;
   for (let i = 0, at = bodyAt + COMPLETE_EPOCH_WORD; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
     epoch = Math.max(epoch, words[at]!);

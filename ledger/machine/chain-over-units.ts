@@ -40,12 +40,13 @@ import { type Failure, tryChain } from './try-chain.ts';
 const W = TransferWord;
 
 /**
- * Prepares a chain over units. It goes from one unit to the next (chain-route.ts). Each tests its
- * own accounts, earmarks what the chain will move, and asks the next one. The last one books, or any
- * refuses, and that is the decision: it goes back the same way, and each unit books or lets go
- * (`settleMember`). So no unit ever has to be told to give up what it has not heard of, and nobody
- * can see or spend what may still fail. `asking` is the channel of the unit that asks; null: this is
- * the first unit.
+ * Runs this unit's step of a linked chain that spans units, a two-phase commit along a route. Each
+ * unit checks its own accounts in a dry run, earmarks (reserves) what the chain will move, and
+ * forwards it. The last unit books it, or any unit refuses it. That decision travels back, and each
+ * unit books or drops its earmarks. So an abort never reaches a unit before its prepare, and nobody
+ * can see or spend what may still fail.
+ *
+ * `requester` is the channel to the previous unit, or null if this is the first.
  */
 export function prepareChain(
   state: LedgerState,
@@ -89,12 +90,15 @@ export function prepareChain(
   }
 }
 
-/** The gateway sends a balancing member again with the amount that it has come to have here. */
+/**
+ * Puts a balancing member's amount, as computed here, into the result of a failed multi-unit chain.
+ * The gateway retries with it as its guess.
+ */
 function tellGuess(state: LedgerState, members: Members, member: number, failure: Failure): void {
   const { status } = failure;
   const learns = status === InternalStatus.amount_differs || status === InternalStatus.refusal_gone;
   if (!learns && !isDoubt(status)) return;
-  // The result has the timestamp of the transfer that exists.
+  // An amount would overlay the existing transfer's timestamp, which this result must keep.
   const exists = isDoubt(status) && doubtedStatus(status) === TransferStatus.exists;
   if (exists && member === failure.member) return;
   if (!balances(members.words, members.at + member * members.stride)) return;
@@ -102,8 +106,8 @@ function tellGuess(state: LedgerState, members: Members, member: number, failure
 }
 
 /**
- * Another unit asks to decide a chain. The same attempt gets the same answer; with
- * `crossing_opened` that comes once this unit's own crossing is complete.
+ * Handles a linked chain that the previous unit on its route has forwarded. Idempotent: a repeat
+ * gets the recorded answer, or `crossing_opened` while this unit still waits for the next one.
  */
 export function decideChain(
   state: LedgerState,
@@ -142,7 +146,10 @@ function repeat({ channels, outcome }: LedgerState, channel: Channel, sequence: 
   return status;
 }
 
-/** Returns the status of a member of a chain that is decided here. */
+/**
+ * Returns the status of one member of a multi-unit chain that ends in this unit, and records its id
+ * as failed after a transient refusal. `failure` is null if the chain was booked.
+ */
 function outcomeOf(
   state: LedgerState,
   { kind, words, at, stride }: Members,
@@ -159,7 +166,8 @@ function outcomeOf(
 }
 
 /**
- * Opens the member's crossing, which asks the next unit, and earmarks what the member moves here.
+ * Opens the crossing that forwards a chain member to the unit `next`, and earmarks (reserves) what
+ * the member moves here.
  */
 function openMember(
   state: LedgerState,
@@ -190,7 +198,8 @@ function openMember(
     claimAccount(state, place);
     return InternalStatus.crossing_opened;
   }
-  // A chain that the client has left open must still end for the next unit.
+  // The next unit finds the chain's end by this flag, so clear it even if the client left the chain
+  // open.
   if (member === members.count - 1) clearFlags(page, record, TransferFlag.linked);
   if (balances(words, at)) {
     copy(members.amounts, member * 4, page, record + W.amount);

@@ -27,9 +27,12 @@ const W = TransferWord;
 const F = TransferFlag;
 
 /**
- * Applies one event of create_transfers, and returns its status. `event` is its number in the
- * entry, `debit` and `credit` are the accounts that it names, or NO_ACCOUNT, and `hash` is its
- * id's. The caller burns the id if the status is transient.
+ * The general path for one new transfer, post or void: checks the rules in order, books or prepares
+ * it, and returns its status. Idempotent: a repeated id gets `exists`, or names the field that
+ * differs.
+ *
+ * `event` is its index in the log entry, `debit` and `credit` are its local accounts or NO_ACCOUNT,
+ * and `hash` is that of its id. After a transient refusal the caller must record the id as failed.
  */
 export function createTransfer(
   state: LedgerState,
@@ -44,8 +47,8 @@ export function createTransfer(
   invariant(!state.chain.broken, 'a transfer is applied in a chain that has failed');
   invariant(debit < accounts.count && credit < accounts.count, 'a prefetched account is gone');
   const flags = flagsOf(words, at);
-  // A debit account that is here has its slot here. Clearing and spread accounts are the exception:
-  // every unit has some.
+  // A debit account that was found here proves that this is the right unit, unless it is a clearing
+  // or spread account, or the transfer starts at its credit side.
   const mayBeOthers =
     debit === NO_ACCOUNT ||
     mayBeInAnyUnit(words, at + W.debitAccountId) ||
@@ -64,7 +67,7 @@ export function createTransfer(
   }
   const fields = statusOfFields(words, at, flags);
   if (fields !== OK) {
-    // The id is tested first, and the unit of the debit account may know it.
+    // A refusal for the id takes precedence, and the debit account's unit may know the id.
     const isAway = !state.chain.open && state.debitUnitOf(words, at) !== state.unit;
     const isDoubted = isAway && state.isSerializable && !state.isImport;
     return isDoubted ? doubtStatus(state.unit, fields) : fields;
@@ -76,10 +79,9 @@ export function createTransfer(
 }
 
 /**
- * This unit owns the account that the event starts at: the debit account, or the credit account if
- * that side is balanced. A post or void need not name the debit account: then the unit is asked
- * that has the pending transfer. A chain is whole in its unit, which also refuses ids that no
- * account can have, whatever their slot.
+ * Whether this unit is where the transfer starts: it owns the debit account, or the credit account
+ * with `balancingCredit`. A post or void without a debit account may start in any unit. Within a
+ * chain, the unit also takes invalid account ids, in order to refuse them.
  */
 function ownsStart(state: LedgerState, words: Uint32Array, at: number, flags: number): boolean {
   const debit = debitHome(words, at);
@@ -89,14 +91,20 @@ function ownsStart(state: LedgerState, words: Uint32Array, at: number, flags: nu
   return state.owns(words, isCredit ? creditHome(words, at) : debit);
 }
 
-/** Another unit may have got the pending transfer of this post or void since the gateway looked. */
+/**
+ * Whether another unit may have the pending transfer of this post or void, created since the
+ * gateway searched for it.
+ */
 function mayBeElsewhere(state: LedgerState, words: Uint32Array, at: number): boolean {
   if (state.chain.open || !state.isSerializable || state.isImport) return false;
   const namesHome = !isZero(words, at + W.debitAccountId);
   return !namesHome && state.slots!.some((owner) => owner !== state.unit);
 }
 
-/** One of the accounts is not here: it doesn't exist, or is another unit's. */
+/**
+ * Handles a transfer with an account that was not found in this unit: refuses it if the account
+ * should be here, and otherwise prepares a cross-unit transfer.
+ */
 function withoutAccount(
   state: LedgerState,
   words: Uint32Array,
@@ -120,15 +128,18 @@ function withoutAccount(
   else if (!hasAny(flags, F.balancingCredit)) {
     status = reserve(state, words, at, debit, creditOwner);
   }
-  // The event's gateway knew other slots.
+  // The gateway routed the event by a different slot table.
   else if (credit === NO_ACCOUNT) status = InternalStatus.wrong_unit;
   else status = reserve(state, words, at, credit, debitOwner);
-  // The other unit may have a reason that comes first.
+  // The refusal is provisional, because the other unit may have one of higher precedence.
   const isDoubted = isRefusal(status) && state.isSerializable && !state.isImport;
   return isDoubted ? doubtStatus(unit, status) : status;
 }
 
-/** Existence is tested before validity, so a retry gets its first outcome whatever else it says. */
+/**
+ * Returns the status of a transfer whose id is already in use. This precedes the validation of its
+ * fields, so that a retry gets its first outcome.
+ */
 function statusOfKnown(
   state: LedgerState,
   known: IdStatus,
@@ -154,7 +165,10 @@ function statusOfKnown(
   return status;
 }
 
-/** The far unit of the pending transfer may not have followed this post or void yet. */
+/**
+ * Whether the stored row is a post or void that the pending transfer's credit unit may not have
+ * applied yet.
+ */
 function isUntold({ resolving }: LedgerState, stored: Uint32Array, at: number): boolean {
   if (rowKindOf(stored, at) !== RowKind.debitSide || !resolvesPending(stored, at)) return false;
   return resolving.has(stored, at + W.pendingId);

@@ -3,7 +3,7 @@ import { describe, it } from 'vitest';
 import { RandomWorld } from '../testing/random-world.ts';
 
 describe('a unit and the model', () => {
-  it('agree on every result, balance, event and deadline, whatever is asked, forgotten and looked up again', () => {
+  it('agree on every result, balance, event and deadline, whatever is requested, evicted and looked up again', () => {
     const seed = fc.integer({ min: 0, max: 0xffff_ffff });
     const steps = fc.array(seed, { maxLength: 120, size: 'max' });
     fc.assert(

@@ -1,25 +1,5 @@
 /**
- * This folder is the ledger's way in. `Machine` is the interface that a server uses, and the other
- * files take an entry apart and hand each event to its rules. The comment on `Machine` lists the
- * caller's duties.
- *
- * An entry is a list of sub-batches: a client's accounts or transfers, a step of transfers between
- * units, expiries, a seal, and so on (apply.ts). Its events are applied strictly one after the
- * other. Event i has the entry's timestamp plus i, gets one result, and sees all that came before
- * it. One that can't be decided yet does nothing, and is sent again later. The entry also names the version of the rules that it is applied by.
- * Indexes must follow without a gap, timestamps must rise, and rules never go back.
- *
- * Apply never waits for storage. `missing` first lists the ids and rows that memory can't tell
- * about, the caller looks them up in the books, and `apply` gets the answers. How much a replica
- * has in memory changes that list, but never a result.
- *
- * A transfer's id is looked at before its accounts and amount, so a retry of a booked transfer gets
- * `exists` whatever has happened to the accounts since (create-transfers.ts). That is what lets
- * everything above the ledger deliver at least once.
- *
- * Linked events form a chain, which is applied as it comes and undone if one of them fails
- * (state/chain.ts). A chain over several units uses the same undo as a dry run: each unit but the
- * last tries its part, takes it back, earmarks the money and asks the next (chain-over-units.ts).
+ * `Machine` is the ledger's interface to the server. README.md describes how an entry is applied.
  */
 
 import { ChannelProgress } from '../books/channel-progress.ts';
@@ -63,10 +43,14 @@ export type { MachineOptions } from '../state/state.ts';
 const ALL_ROWS: RowBounds = { from: 0n, to: 2n ** 64n - 1n, reversed: true, limit: Infinity };
 
 /**
- * This is the double-entry machine of one unit: it applies committed entries in log order, one call
- * each, and is read between. The caller's duties, in order: load once; for each index either skip
- * it, or look up what `missing` lists and apply; take folds and report with `writtenBack` when the books
- * have them. Any error thrown means that memory can't be trusted: the process must stop.
+ * The deterministic double-entry state machine of one unit. It applies committed log entries in
+ * order, and serves reads between them. The caller must:
+ *
+ * 1. `load` it once;
+ * 2. for each log index either `skip` it, or look up what `missing` lists and `apply` it;
+ * 3. store what `takeWriteBatch` returns, and report that with `writtenBack`.
+ *
+ * After any exception its memory can't be trusted, and the process must stop.
  */
 export class Machine {
   readonly unit: number;
@@ -77,7 +61,7 @@ export class Machine {
   #index: number;
   #term: number;
   #lastTimestamp: bigint;
-  /** `missing` has read this payload, and it is not applied yet. */
+  /** The payload that `missing` has parsed and `apply` must get next, or null. */
   #readPayload: Uint32Array | null = null;
   #readEntry: Entry | null = null;
 
@@ -96,7 +80,7 @@ export class Machine {
     this.#lastTimestamp = image.lastTimestamp;
   }
 
-  /** The entry that gave the unit its slots is applied. */
+  /** Whether the unit's first entry, which assigns the hash slots, has been applied. */
   get initialised(): boolean {
     return this.#state.slots !== null;
   }
@@ -109,46 +93,60 @@ export class Machine {
     return this.#term;
   }
 
-  /** This timestamp (ns) was used last; the next entry's must be greater. */
+  /** The last timestamp (ns) assigned to an event. The next entry's must be greater. */
   get lastTimestamp(): bigint {
     return this.#lastTimestamp;
   }
 
-  /** All replicas have the same digest at the same index (Digest). */
+  /**
+   * The execution digest (running hash of all results) in hex. Equal on all replicas at the same
+   * index.
+   */
   get digest(): string {
     return this.#state.digest.toString();
   }
 
-  /** The last entry was applied by these rules; the next one's may be newer, never older. */
+  /** The RuleVersion of the last applied entry. The next entry's may be newer, but never older. */
   get ruleVersion(): number {
     return this.#state.ruleVersion;
   }
 
-  /** This is the newest digest that the other replicas have too, for `compareSubBatch`. */
+  /**
+   * The latest periodic sample of the execution digest, which a leader sends to its replicas with
+   * `compareSubBatch`.
+   */
   get marked(): Mark {
     return this.#state.comparison.marked;
   }
 
   /**
-   * The indices up to which this replica was compared, and from which it differs, are those of
-   * Comparison.
+   * Log index at which this replica's execution digest was last compared with the leader's. 0: not
+   * since loading.
    */
   get comparedIndex(): number {
     return this.#state.comparison.comparedIndex;
   }
 
+  /**
+   * Log index at which this replica's execution digest first differed from the leader's. 0: it has
+   * not.
+   */
   get differsIndex(): number {
     return this.#state.comparison.differsIndex;
   }
 
-  /** All voters have agreed after this entry, so a difference up to there is repaired. */
+  /**
+   * Reports that all voters had the same fingerprint at `index`, which clears a digest mismatch
+   * recorded at or before it.
+   */
   confirmed(index: number): void {
     if (index >= this.differsIndex) this.#state.comparison.differsIndex = 0;
   }
 
   /**
-   * Sound replicas have the same fingerprint after the same entry. Beside the digest it covers counts
-   * and sums of what a start loads, so that a lost account or crossing shows before a result needs it.
+   * A 52-bit hash that is equal on all healthy replicas after the same entry. Besides the execution
+   * digest it covers counts and sums of the state loaded at startup, so that a lost account or open
+   * cross-unit transfer shows before it affects a result.
    */
   get fingerprint(): number {
     const { digest, accounts, channels, events } = this.#state;
@@ -158,7 +156,7 @@ export class Machine {
     all.mix(events.last);
     all.mix(channels.openSum);
     for (const { lastSequence, forgottenThrough } of channels.all) {
-      // A channel that was never used need not be in the books.
+      // An unused channel may exist in memory on one replica and not on another.
       if (lastSequence > 0) all.mix(lastSequence);
       if (forgottenThrough > 0) all.mix(forgottenThrough);
     }
@@ -166,9 +164,9 @@ export class Machine {
   }
 
   /**
-   * Lists what apply of this payload must know and neither memory nor the order of ids settles:
-   * nearly always nothing. Call this right before apply of the same payload, and look the list up
-   * in the books.
+   * Returns the transfer ids and rows that applying `payload` needs and that may only be on disk:
+   * nearly always none. Call it right before `apply` of the same payload, and look them up in the
+   * unit's database.
    */
   missing(payload: Uint32Array): Missing {
     const entry = readEntry(payload);
@@ -178,8 +176,8 @@ export class Machine {
   }
 
   /**
-   * Applies one committed command. `found` answers the missing ids and `rows` the missing row
-   * timestamps, in order. Results are good until the next call.
+   * Applies one committed log entry. `found` and `rows` answer, in order, the ids and row
+   * timestamps that `missing` listed. The results are valid until the next call.
    */
   apply(
     index: number,
@@ -206,7 +204,7 @@ export class Machine {
     return this.#results;
   }
 
-  /** Takes in an empty entry: only index and term move. */
+  /** Advances past a log entry that has no payload for the ledger. */
   skip(index: number, term: number): void {
     this.#advance(index, term);
     this.#state.comparison.applied(index, this.#state.digest);
@@ -227,7 +225,7 @@ export class Machine {
     return this.#state.accounts.count;
   }
 
-  /** Returns the handle of the account with the id at `offset`, or NO_ACCOUNT. */
+  /** Returns the handle of the account whose id is at `offset`, or NO_ACCOUNT. */
   findAccount(words: Uint32Array, offset: number): number {
     return this.#state.accounts.find(words, offset);
   }
@@ -236,7 +234,7 @@ export class Machine {
     return this.#state.accounts.ledgerOf(handle as AccountHandle);
   }
 
-  /** Returns the handles of a ledger's accounts, ascending. They are good until the next apply. */
+  /** Returns the handles of a ledger's accounts, ascending. Valid until the next `apply`. */
   accountsOfLedger(ledger: number): Uint32Array {
     return this.#state.accounts.ofLedger(ledger);
   }
@@ -245,28 +243,34 @@ export class Machine {
     return lowHalf(this.#state.accounts.wordOf(handle as AccountHandle, HotWord.codeAndFlags));
   }
 
-  /** Copies the rows of the blocks that stand on the account, in any order. */
+  /**
+   * Returns copies of the transfer rows of the blocks (freezes) in force on the account, in any
+   * order.
+   */
   blocksOf(handle: number): Uint32Array[] {
     const rows = this.#state.blocks.of(handle as AccountHandle);
     return rows.map((row) => row.with(TransferRowWord.pendingState, PendingState.pending));
   }
 
-  /** Writes the account's record, with its balances. */
+  /** Writes the account's record, with its current balances, to `out` at `offset`. */
   readAccount(handle: number, out: Uint32Array, offset: number): void {
     invariant(handle >= 0 && handle < this.accountCount, 'there is no account with this handle');
     this.#state.accounts.copyOut(handle as AccountHandle, out, offset, false);
   }
 
   /**
-   * Returns the handle of the first account that was created at or after that time, or
-   * accountCount. Handles ascend with time.
+   * Returns the handle of the first account created at or after `timestamp` (ns), or `accountCount`
+   * if there is none.
    */
   firstAccountFrom(timestamp: bigint): number {
     const [lo, hi] = [Number(timestamp & 0xffff_ffffn), Number(timestamp >> 32n)];
     return this.#state.accounts.firstFrom(lo, hi);
   }
 
-  /** Returns the row timestamp of the account's newest row in this unit; 0n: there is none. */
+  /**
+   * Returns the row timestamp of the account's newest transfer row in this unit, or 0n if it has
+   * none.
+   */
   accountLatestTransfer(account: number): bigint {
     const handle = account as AccountHandle;
     const at = this.#state.accounts.offsetOf(handle) + HotWord.latestTransfer;
@@ -274,8 +278,8 @@ export class Machine {
   }
 
   /**
-   * Tells what memory knows of a transfer id: a copy of its row with its PendingState, that it is
-   * burnt or crossing, or null.
+   * Looks up a transfer id in memory only. Returns a copy of its row with its PendingState, 'burnt'
+   * for a failed id, 'open' for an undecided cross-unit transfer, or null if it is not in memory.
    */
   findResidentTransfer(words: Uint32Array, offset: number): Uint32Array | 'burnt' | 'open' | null {
     const { ids } = this.#state;
@@ -295,46 +299,47 @@ export class Machine {
   }
 
   /**
-   * Tells the state of the transfer of a row that comes from the books or from here; what has
-   * resolved it since the books were written counts. PendingState.none: it is no pending transfer.
+   * Returns the current state of the transfer in `row`, including resolutions that are not written
+   * back yet. PendingState.none if it is not a pending transfer.
    */
   pendingStateOf(row: Uint32Array): PendingState {
     return pendingStateOf(this.#state, row);
   }
 
-  /** The newest row of any leg has this row timestamp; 0n: there is none. */
+  /** Row timestamp of the newest transfer row of any kind, or 0n if there is none. */
   get lastRowTimestamp(): bigint {
     const { lastRowLo, lastRowHi } = this.#state;
     return (BigInt(lastRowHi) << 32n) | BigInt(lastRowLo >>> 0);
   }
 
   /**
-   * Copies the rows of all legs that the books don't have yet, by row timestamp within these bounds
-   * (inclusive), each with its PendingState. All other rows are older, and in the books.
+   * Returns copies of the transfer rows that are not written back yet, with row timestamps from
+   * `from` to `to` inclusive, each with its PendingState. All other rows are older, and in the
+   * database.
    */
   dirtyRows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {
     return dirtyRows(this.#state, this.#writeBack.firstDirty, from, to, reversed, limit);
   }
 
   /**
-   * Returns the amount that was asked for (four words), of a row that dirtyRows gives; null: it
-   * is the row's own.
+   * Returns the amount (u128) that the client requested for a transfer row that is not written back
+   * yet, or null if the row has that amount.
    */
   dirtyRequested(rowTimestamp: bigint): Uint32Array | null {
     return dirtyRequested(this.#state, rowTimestamp);
   }
 
   /**
-   * Gives the notes and erasures (note.ts) that the books may not have yet, oldest first. They are
-   * good until the next apply, and may not be changed.
+   * Returns the transfer notes and erasures that may not be written back yet, oldest first.
+   * Read-only, and valid until the next `apply`.
    */
   dirtyNotes(): Uint32Array[] {
     return this.#writeBack.dirtyNotes();
   }
 
   /**
-   * Copies the account's rows of all legs that the books don't have yet, within the bounds, each
-   * with its PendingState. Without bounds all come, newest first.
+   * Returns copies of the account's transfer rows that are not written back yet and are within
+   * `bounds`, each with its PendingState. By default all, newest first.
    */
   dirtyAccountTransfers(accountId: Uint32Array, bounds = ALL_ROWS): Uint32Array[] {
     const first = this.#writeBack.firstDirty;
@@ -343,32 +348,30 @@ export class Machine {
   }
 
   /**
-   * Visits the account's rows that the books don't have yet, without copying them, newest first,
-   * until `visit` says no. They may not be kept or changed.
+   * Calls `visit` for the account's transfer rows that are not written back yet, newest first,
+   * until it returns false. The rows are not copied, so it must not keep or change them.
    */
   visitDirty(accountId: Uint32Array, visit: RowVisitor): void {
     visitAccountRows(this.#state, accountId, this.#writeBack.firstDirty, visit);
   }
 
   /**
-   * Returns the row timestamp of the account's newest row that the books have; 0n: there is none.
+   * Returns the row timestamp of the account's newest transfer row that is written back, or 0n if
+   * there is none.
    */
   newestStoredRow(accountId: Uint32Array): bigint {
     const first = this.#writeBack.firstDirty;
     return visitAccountRows(this.#state, accountId, first, () => true);
   }
 
-  /**
-   * The next pending transfer expires at this time (ns); null: none does. Resolved ones don't
-   * count.
-   */
+  /** Time (ns) at which the next unresolved pending transfer expires, or null if none will. */
   get nextDeadline(): bigint | null {
     return this.#state.timeouts.nextDeadline;
   }
 
   /**
-   * Returns items (EXPIRE_ITEM_WORDS) for an expire sub-batch: what is due at that time, at most
-   * `max`, in order.
+   * Returns the items for an `expire` sub-batch: up to `max` pending transfers that are due at
+   * `now` (ns), earliest first.
    */
   dueTimeouts(now: bigint, max: number): Uint32Array {
     return this.#state.timeouts.due(Number(now & 0xffff_ffffn), Number(now >> 32n), max);
@@ -379,8 +382,9 @@ export class Machine {
   }
 
   /**
-   * The last entry applied since the start that rests on another unit in a way that the channels
-   * don't show: a part of a spread account, or a Decide that decided nothing. 0 if there is none.
+   * Index of the last entry since loading that depends on another unit in a way that the channels'
+   * sequence numbers don't show: it created parts of spread (sharded) accounts, or postponed a
+   * decision. 0: none. A disaster promotion needs it to find a consistent cut.
    */
   get untracedIndex(): number {
     return this.#state.untracedIndex;
@@ -391,36 +395,47 @@ export class Machine {
   }
 
   /**
-   * Copies the OPEN rows, ascending by far unit and sequence: all, or of each far unit the first
-   * `max`.
+   * Returns copies of the OPEN rows of unfinished cross-unit transfers, ascending by far unit and
+   * sequence. `max` limits the rows per far unit.
    */
   openCrossings(max?: number): Uint32Array {
     return this.#state.channels.copyOpen(false, max);
   }
 
-  /** Open rows lie here with their hints (OPEN_HINTED_WORDS), until their crossings are complete. */
+  /**
+   * Direct access to the rows of open cross-unit transfers, with their ordering hints. `findOpen`
+   * returns a row's slot, which is valid until that transfer completes.
+   */
   get openRows(): Pick<OpenPool, 'pageOf' | 'offsetOf'> {
     return this.#state.channels.pool;
   }
 
-  /** Returns the place of a crossing in `openRows`, or -1 if it is not open. */
+  /**
+   * Returns the slot in `openRows` of the cross-unit transfer to `farUnit` with this sequence, or
+   * -1 if it is not open.
+   */
   findOpen(farUnit: number, sequence: number): OpenPlace {
     const { channels } = this.#state;
     const channel = channels.find(farUnit);
     return channel === undefined ? (-1 as OpenPlace) : channels.findOpen(channel, sequence);
   }
 
-  /** An open crossing touches the account. */
+  /** Whether an unfinished cross-unit transfer or chain has a side on the account. */
   hasOpenCrossing(handle: number): boolean {
     return this.#state.earmarks.count(handle as AccountHandle, EarmarkWord.sides) !== 0;
   }
 
-  /** Tells who has had to wait in the last entry, and who needs a turn no longer. */
+  /**
+   * The account priorities that waiting requests asked for, or finished with, in the last entry.
+   */
   get priorities(): PriorityNews {
     return this.#state.priorities;
   }
 
-  /** All sequences of the channel up to this one (low and high word) are complete. */
+  /**
+   * Returns the sequence (low and high word) up to which all cross-unit transfers to `farUnit` are
+   * complete.
+   */
   finishedThrough(farUnit: number): [lo: number, hi: number] {
     const channel = this.#state.channels.find(farUnit);
     const words = new Uint32Array(2);
@@ -428,35 +443,43 @@ export class Machine {
     return [words[0]!, words[1]!];
   }
 
-  /** The unit has sealed this epoch last; 0: none. What it sends to other units says so. */
+  /**
+   * The last epoch that this unit has sealed (snapshotted), or 0. Its messages to other units carry
+   * it.
+   */
   get epoch(): number {
     return this.#state.seals.epoch;
   }
 
-  /** Rows up to this seal are archived; null: none is. */
+  /** The archive horizon, up to which transfer rows are archived. Null if nothing is archived. */
   get horizon(): Horizon | null {
     return this.#state.ids.horizon;
   }
 
-  /** The audit log's key has changed so often. */
+  /** Number of times that the audit log's signing key has been rotated. */
   get keyGeneration(): number {
     return this.#state.keyGeneration;
   }
 
   /**
-   * Returns the seal for `readSeal`; null: the epoch is yet to come; 'gone': its seal is no longer
-   * kept.
+   * Returns the packed seal (balance snapshot) for `epoch`, which `readSeal` parses. Null if the
+   * epoch is not sealed yet, and 'gone' if its seal is no longer kept.
    */
   sealOf(epoch: number): Uint32Array | 'gone' | null {
     return this.#state.seals.find(epoch);
   }
 
-  /** Returns what a seal would show now, without making one. */
+  /**
+   * Returns the seal (balance snapshot) that the next epoch would get now, without recording it.
+   */
   peekSeal(): Uint32Array {
     return peekSeal(this.#state);
   }
 
-  /** All crossings as of each seal that this machine has made and keeps, by the seal's epoch. */
+  /**
+   * The complete state of cross-unit transfers at each retained seal (snapshot), by epoch. Only for
+   * seals made since loading.
+   */
   get sealedCrossings(): ReadonlyMap<number, CrossingRows> {
     return this.#state.seals.crossings;
   }
@@ -469,33 +492,39 @@ export class Machine {
     return this.ownerOf(slot) === this.unit;
   }
 
-  /** Returns the unit that owns the slot; -1: the unit is not initialised. */
+  /** Returns the unit that owns a hash slot, or -1 if this unit is not initialised. */
   ownerOf(slot: number): number {
     return this.#state.slots?.[slot] ?? -1;
   }
 
   /**
-   * Takes everything since the last fold; null: no index was applied since. Transfers, balances,
-   * events and notes are written into what `roomForRows` gives.
+   * Returns all changes since the previous write batch, or null if no entry was applied since.
+   * `allocate` supplies the arrays for transfers, balances, events and notes.
    */
   takeWriteBatch(roomForRows?: RoomFor): WriteBatch | null {
     return this.#writeBack.take(this, roomForRows);
   }
 
   /**
-   * The books have everything up to the end of a fold taken, and readers see it: rows may leave
-   * memory.
+   * Reports that the write batch ending at `throughIndex` is committed and visible to readers, so
+   * that its rows may leave memory.
    */
   writtenBack(throughIndex: number): void {
     this.#writeBack.writtenBack(throughIndex);
   }
 
-  /** The books don't have so many bytes yet, taken or not. */
+  /**
+   * Size in bytes of the changes that are not written back yet, including write batches in
+   * progress.
+   */
   get dirtyBytes(): number {
     return this.#writeBack.dirtyBytes(this.#index);
   }
 
-  /** The filter of ids wants ids of the books: those after `idsFilledTo`. */
+  /**
+   * Whether the Bloom filter of transfer ids is being filled, and needs the stored ids after
+   * `idsFilledTo`.
+   */
   get wantsIds(): boolean {
     return this.#state.ids.left.isFilling;
   }
@@ -505,7 +534,8 @@ export class Machine {
   }
 
   /**
-   * Takes the next ids of the books, ascending, four words each. If there are none, those were all.
+   * Adds the next stored transfer ids (u128 each, ascending) to the Bloom filter. An empty array
+   * means that all were added.
    */
   takeIds(ids: Uint32Array): void {
     this.#state.ids.left.fill(ids);

@@ -6,7 +6,7 @@ import { UNITS } from '../testing/slots.ts';
 import { UnitUnderTest } from '../testing/unit-under-test.ts';
 
 it.each(OLD_RULES)(
-  'logs of rules %i give the results, digests and audit records of then',
+  'logs of rule version %i replay to their original results, digests and audit records',
   (rules) => {
     const units = UNITS.map((unit) => new UnitUnderTest(unit, 3));
     replayOldLog(rules, units);

@@ -5,7 +5,7 @@ import { accountOf, transferOf } from '../testing/records.ts';
 import { accountIn } from '../testing/slots.ts';
 import { Units } from '../testing/units.ts';
 
-it('whether an account was closed from the start counts by the rules that know of it', () => {
+it("a repeated account's flag `closed` is compared only from the rule version that added the check", () => {
   const unit = new Units(0, RuleVersion.common).of(1);
   const open = accountOf({ id: accountIn(1, 0) });
   const closed = accountOf({ id: accountIn(1, 1), flags: AccountFlag.closed });
@@ -24,7 +24,7 @@ it('whether an account was closed from the start counts by the rules that know o
   expect(ask(closedFirst, ...others, open, closed)).toEqual([differ, differ, S.exists, S.exists]);
 });
 
-it('the blocking flags are reserved by the rules that have no blocks', () => {
+it('the blocking flags are reserved in rule versions without blocks', () => {
   const unit = new Units(0, RuleVersion.blocks - 1).of(1);
   const flags = TransferFlag.pending | TransferFlag.blockingDebit;
   const events = [transferOf({ debit: accountIn(1, 0), credit: accountIn(1, 1), flags })];
@@ -34,7 +34,7 @@ it('the blocking flags are reserved by the rules that have no blocks', () => {
   expect(ask()).toEqual([TransferStatus.block_must_be_pending_and_zero]);
 });
 
-it('overdrawing and blocking an amount are reserved by the rules before them', () => {
+it('the flags for overdrawing and blocking an amount are reserved in earlier rule versions', () => {
   const unit = new Units(0, RuleVersion.overdrawing - 1).of(1);
   const events = [TransferFlag.overdrawing, TransferFlag.blockingAmount].map((flags, i) =>
     transferOf({ id: BigInt(i + 1), debit: accountIn(1, 0), credit: accountIn(1, 1), flags }),

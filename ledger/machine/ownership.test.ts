@@ -45,7 +45,7 @@ describe('an event', () => {
     expect(refusals).toEqual([id_must_not_be_zero, id_must_not_be_int_max, id_must_not_be_int_max]);
   });
 
-  it('of a unit without slots is for nobody', () => {
+  it('is not accepted by a unit that is not initialised', () => {
     const unit = new UnitUnderTest(1, 100);
     expect(unit.plain.initialised).toBe(false);
     const events = [accountOf({ id: accountIn(1, 0) })];
@@ -53,7 +53,7 @@ describe('an event', () => {
     expect(statuses).toEqual([InternalStatus.wrong_unit]);
   });
 
-  it('that is part of a chain does not cross by itself, and burns nothing', () => {
+  it('that is part of a chain does not cross by itself, and records no failed id', () => {
     const [home] = units() as [UnitUnderTest];
     const debit = accountIn(1, 0);
     const credit = accountIn(2, 0);
@@ -74,7 +74,7 @@ describe('an event', () => {
 });
 
 describe('a post or void', () => {
-  it('that names the debit account belongs to its unit, else to whoever has its pending transfer', () => {
+  it('belongs to the unit of the debit account that it names, or else to the unit with its pending transfer', () => {
     const [home, other] = [accountIn(1, 0), accountIn(2, 0)];
     const flags = 1 << 2;
     const asked = [

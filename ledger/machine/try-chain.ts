@@ -46,10 +46,15 @@ import { copyRecord } from '../words.ts';
 const W = TransferWord;
 const F = TransferFlag;
 const S = TransferStatus;
-/** Before RuleVersion.serializable no member of a chain over units could have these flags. */
+/**
+ * The transfer flags that members of multi-unit chains can't have before RuleVersion.serializable.
+ */
 const UNSUPPORTED_BEFORE = BALANCING | CLOSING | F.imported;
 
-/** A member of the chain failed with this. */
+/**
+ * The first member of a multi-unit chain that failed in this unit, with the status and timestamp
+ * for its result.
+ */
 export interface Failure {
   readonly member: number;
   readonly status: number;
@@ -58,8 +63,9 @@ export interface Failure {
 }
 
 /**
- * Applies this unit's part of a chain over units, in an open Chain. Returns the first failure, or
- * null, and leaves the clock anywhere. `next` is the unit that would be asked then.
+ * Applies this unit's part of a multi-unit chain, and returns the first failure or null. `next` is
+ * the next unit on the route, or NO_UNIT. The chain's undo log must be open, and the caller must
+ * reset `state.time` afterwards.
  */
 export function tryChain(
   state: LedgerState,
@@ -88,7 +94,7 @@ export function tryChain(
       const { timestampLo, timestampHi } = outcome;
       const told = toTell(state, members, i, status, isFirstUnit);
       failure ??= { member: i, status: told, timestampLo, timestampHi };
-      // The chain is given up, but its next attempt gets all guesses that this unit can correct.
+      // After a wrong guess the chain is aborted, but go on, to correct all guesses for its retry.
       if (status !== InternalStatus.amount_differs) break;
     }
     time.next();
@@ -99,8 +105,9 @@ export function tryChain(
 }
 
 /**
- * A unit that was restarted has lost the doubt of a doomed chain. A broken peer may send one that
- * names no refusal, no member or no unit.
+ * Whether the provisional refusal that a chain is to confirm, if any, is present and valid. A
+ * restarted unit forwards a confirming attempt without it, and a faulty peer may send one that
+ * names no refusal, member or unit.
  */
 function hasUsableDoubt({ slots }: LedgerState, { kind, count, doubt, flags }: Members): boolean {
   if (doubt === 0) return flags.every((own) => !hasAny(own, OpenFlag.doomed));
@@ -112,6 +119,10 @@ function hasUsableDoubt({ slots }: LedgerState, { kind, count, doubt, flags }: M
   );
 }
 
+/**
+ * Returns the status to report for a failed chain member: a wait outside the first unit becomes an
+ * abort, and a refusal that another unit could precede becomes provisional.
+ */
 function toTell(
   state: LedgerState,
   members: Members,
@@ -119,7 +130,7 @@ function toTell(
   status: number,
   isFirstUnit: boolean,
 ): number {
-  // Outside of its first unit a chain must not wait, or two could wait for each other.
+  // Outside its first unit a chain must not wait, because two chains could deadlock.
   const waits = status === InternalStatus.in_flight || status === InternalStatus.undecided;
   if (waits && !isFirstUnit) return InternalStatus.gives_way;
   const mayDoubt = isRefusal(status) && state.isSerializable && members.kind === CrossingKind.chain;
@@ -127,7 +138,9 @@ function toTell(
   return doubtStatus(state.unit, status);
 }
 
-/** Tests the member that is in `state.stored`. */
+/**
+ * Checks the chain member in `state.stored`, applies its part in this unit, and returns its status.
+ */
 function tryOne(
   state: LedgerState,
   members: Members,
@@ -148,8 +161,8 @@ function tryOne(
 }
 
 /**
- * Tests the member at which a doomed chain is expected to fail. In the last unit it never passes. In
- * the others it does unless it fails earlier than that.
+ * Checks the chain member whose provisional refusal is being confirmed. In the unit that found the
+ * refusal it never passes. In the other units it passes unless a rule of higher precedence fails.
  */
 function tryDoubted(
   state: LedgerState,
@@ -163,7 +176,7 @@ function tryDoubted(
   if (isSearch(expected, stored, 0)) return trySearch(state, members, member);
   const home = state.debitUnitOf(stored, 0);
   const rank = rankOf(expected, stored, 0, home === last);
-  // The record itself is at fault, or its id is taken, and that does not pass with time.
+  // The refusal is for the record itself or its id, so it can't go away with time.
   if (rank <= Rank.fields) {
     const known = rank <= Rank.head ? OK : statusOfId(state, stored, 0, members.event + member);
     if (state.unit === last) return known === OK ? expected : known;
@@ -183,13 +196,17 @@ function tryDoubted(
   return CREATED;
 }
 
-/** Tests that this unit knows neither the post or void in `state.stored` nor its pending transfer. */
+/**
+ * One unit's step in the search for the pending transfer of the post or void in `state.stored`:
+ * confirms that this unit has neither of the two.
+ */
 function trySearch(state: LedgerState, members: Members, member: number): number {
   const { stored } = state;
   const event = members.event + member;
   if (state.deferred.sharesId(stored, 0)) return InternalStatus.in_flight;
   const known = statusOfId(state, stored, 0, event);
-  // Another try has booked it. This route could not tell when, so the gateway must ask its home unit.
+  // Another attempt has booked it. This route can't return its timestamp, so the gateway must ask
+  // the unit that has it.
   if (known === S.exists) return InternalStatus.refusal_gone;
   if (known !== OK) return known;
   const pending = state.ids.locatePending(stored, W.pendingId, event);
@@ -200,7 +217,10 @@ function trySearch(state: LedgerState, members: Members, member: number): number
   return CREATED;
 }
 
-/** Tests what the first unit alone finds out. A transfer in `state.stored` gets its timestamp. */
+/**
+ * Checks the rules that only the first unit of a chain's route checks, and gives a transfer in
+ * `state.stored` its timestamp.
+ */
 function statusAtFirst(state: LedgerState, { kind, doubt }: Members, member: number): number {
   const { stored } = state;
   const isAccount = kind === CrossingKind.account;
@@ -213,7 +233,8 @@ function statusAtFirst(state: LedgerState, { kind, doubt }: Members, member: num
 function statusOfNewTransfer(state: LedgerState): number {
   const { stored, time } = state;
   const flags = flagsOf(stored);
-  // An import must be newer than all rows of a unit, which it may not be once all have agreed.
+  // An import must be newer than all rows of a unit, which may no longer be true once all units
+  // have agreed.
   const unsupported = !state.isSerializable ? UNSUPPORTED_BEFORE : state.isImport ? F.imported : 0;
   if (hasAny(flags, unsupported)) return S.crossing_chain_unsupported;
   const head = statusOfHead(state, stored, 0, flags);
@@ -223,20 +244,23 @@ function statusOfNewTransfer(state: LedgerState): number {
   return OK;
 }
 
-/** Tests what the record in `state.stored` alone decides. */
+/** Checks the rules that depend only on the fields of the transfer record in `state.stored`. */
 function statusOfRecord({ stored, isSerializable }: LedgerState): number {
   const flags = flagsOf(stored);
   if (!resolves(stored)) return statusOfFields(stored, 0, flags);
   const status = statusOfResolutionFields(stored, 0, flags);
   if (status !== OK) return status;
-  // The gateway names both accounts, for they tell which units take part; but it can't name those
-  // of a pending transfer that no unit has.
+  // The gateway fills in both accounts, because they determine the route. It can't if no unit has
+  // the pending transfer.
   const isUnnamed =
     lacksAccounts(stored, 0) || (!isSerializable && isNobodys(stored, W.creditAccountId));
   return isUnnamed ? S.pending_transfer_not_found : OK;
 }
 
-/** Tests the record in `state.stored`, in a unit that may have nothing to do with it. */
+/**
+ * Applies the sides, if any, that this unit has of the chain member in `state.stored`, and returns
+ * its status.
+ */
 function tryHere(
   state: LedgerState,
   members: Members,
@@ -251,8 +275,8 @@ function tryHere(
     if (status !== CREATED) return status;
   }
   if (!isFirstUnit || ids.locateResident(stored, W.id) !== IdStatus.none) return CREATED;
-  // The row lets the next member with the same id be found out, though no other unit may see both.
-  // The chain is undone here.
+  // Add a placeholder row, so that a later member with the same id is detected even if no other
+  // unit sees both. The row goes when the dry run is rolled back.
   const serial = ids.addRow(ids.hashOf(stored, W.id));
   const row = ids.rows.offsetOf(serial);
   copyRecord(stored, 0, ids.rows.wordsOf(serial), row);

@@ -18,7 +18,7 @@ function filled(): AccountStore {
 }
 
 describe('the account store', () => {
-  it('keeps each account in its place over many pages', () => {
+  it('finds each account across many pages', () => {
     const store = filled();
     for (let n = 0; n < COUNT; n += 1) {
       const handle = store.find(idWords(idOf(n)), 0);
@@ -28,7 +28,7 @@ describe('the account store', () => {
     expect(store.find(idWords(idOf(COUNT)), 0)).toBe(-1);
   });
 
-  it('gives new accounts whole and changed ones as balances, and what it gave can be loaded', () => {
+  it('returns new accounts whole and changed ones as balances, and can load what it returned', () => {
     const store = filled();
     const none = { accounts: new Uint32Array(0), balances: new Uint32Array(0) };
     const { accounts: all, balances } = store.takeChanged();
@@ -64,7 +64,7 @@ describe('the account store', () => {
     expect(loaded.takeChanged()).toEqual(none);
   });
 
-  it('refuses a second account of an id, and books with a gap', () => {
+  it('refuses a duplicate id, and stored accounts with a gap in their handles', () => {
     const store = new AccountStore(5);
     const record = packAccounts([accountOf({})]);
     store.create(record, 0, 1, 0);

@@ -16,24 +16,28 @@ const PAGE_ROWS = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ROWS - 1;
 
 /**
- * An account takes 128 bytes in memory. What a transfer reads and writes lies together, in two
- * lines of the cache; what it does not lies last, or elsewhere (user_data_128 and user_data_32).
+ * Size in words of an account's main row in memory (128 bytes, 2 cache lines). The fields that a
+ * transfer uses come first. `user_data_128` and `user_data_32` are stored separately.
  */
 const HOT_WORDS = 32;
+/** Word offsets of the fields in an account's row in memory. */
 export const HotWord = {
   id: 0,
   ledger: 4,
-  /** The code is in the low 16 bits, the flags are in the high ones. */
+  /** The code in the low 16 bits, and AccountFlag bits in the high 16. */
   codeAndFlags: 5,
   latestTransfer: 6,
   transferCount: 8,
-  /** The account's sums start here in the totals. */
+  /** Offset in `Totals.words` of the running total that includes this account. */
   total: 9,
-  /** The account's earmarks start at this word (earmarks.ts); 0: it has none. */
+  /**
+   * Offset in `Earmarks.words` of what open cross-unit transfers have reserved on the account. 0:
+   * nothing.
+   */
   earmarks: 10,
-  /** This is 1 if the account has changed since the changes were taken last. */
+  /** Dirty flag: 1 if the account has changed since the last write batch. */
   changed: 11,
-  /** The four columns have four words each, in the order of BALANCES_WORDS. */
+  /** The first of the 4 balances, which are consecutive u128. */
   debitsPending: 12,
   debitsPosted: 16,
   creditsPending: 20,
@@ -58,23 +62,26 @@ export function setAccountFlags(page: Uint32Array, row: number, flags: number): 
 
 const COLD_USER_DATA_32 = 4;
 const COLD_WORDS = 5;
-/** So many accounts are fetched into the cache together, before they are worked on. */
+/** Number of accounts that are prefetched into the CPU cache together. */
 const FETCHED_TOGETHER = 64;
-/** What was fetched is stored here, for the compiler would leave out reads that nobody uses. */
+/** Sink for prefetched words, because the compiler would remove reads whose values are unused. */
 const FETCHED = new Int32Array(FETCHED_TOGETHER);
 
-/** All accounts of a unit stay in memory for good. */
+/**
+ * All accounts of a unit, kept permanently in memory as pages of packed rows with a hash index by
+ * id.
+ */
 export class AccountStore {
   readonly #index: IdIndex;
   readonly #pages: Uint32Array[] = [];
-  /** These pages have each account's user_data_128 and user_data_32. */
+  /** Pages with the rarely used fields of each account: `user_data_128` and `user_data_32`. */
   readonly #coldPages: Uint32Array[] = [];
   readonly #changed = new WordBuffer();
-  /** Each ledger has the handles of its accounts here, ascending. */
+  /** The handles of each ledger's accounts, ascending. */
   readonly #byLedger = new Map<number, WordBuffer>();
   readonly totals = new Totals();
   #count = 0;
-  /** The accounts from this handle on are new since the changes were taken last. */
+  /** Handle of the first account created since the last write batch. */
   #firstNew = 0;
 
   constructor(hashSeed: number) {
@@ -89,7 +96,7 @@ export class AccountStore {
     return this.#changed.length;
   }
 
-  /** `takeChanged` would give this many words. */
+  /** Number of words that `takeChanged` would return now. */
   get changedWords(): number {
     const added = this.#count - this.#firstNew;
     return added * ACCOUNT_ROW_WORDS + (this.#changed.length - added) * BALANCE_ROW_WORDS;
@@ -101,13 +108,16 @@ export class AccountStore {
     return this.#index.bytes + this.#pages.length * PAGE_ROWS * rowBytes + listedBytes;
   }
 
-  /** Returns the handles of a ledger's accounts, ascending. They are good until the next change. */
+  /**
+   * Returns the handles of a ledger's accounts, ascending. Valid until an account is added or
+   * removed.
+   */
   ofLedger(ledger: number): Uint32Array {
     const handles = this.#byLedger.get(ledger);
     return handles?.words.subarray(0, handles.length) ?? new Uint32Array(0);
   }
 
-  /** Returns the account with that id, or NO_ACCOUNT. */
+  /** Returns the account whose id is at `at`, or NO_ACCOUNT. */
   find(words: Uint32Array, at: number): AccountHandle {
     return this.#findByHash(this.#index.hashOf(words, at), words, at);
   }
@@ -126,7 +136,8 @@ export class AccountStore {
   }
 
   /**
-   * Returns an account whose id has this hash, nearly always the one that is meant, or NO_ACCOUNT.
+   * Returns the first account whose id has this hash, or NO_ACCOUNT. The caller must verify it with
+   * `hasId`.
    */
   candidate(hash: number): AccountHandle {
     const slot = this.#index.first(hash);
@@ -144,20 +155,22 @@ export class AccountStore {
     );
   }
 
-  /**
-   * `touchSlot` and `touch` only read, so that what they read is in the cache when it is needed.
-   */
+  /** Prefetches the index slot for `hash` into the CPU cache. The returned word has no meaning. */
   touchSlot(hash: number): number {
     return this.#index.touch(hash);
   }
 
+  /** Prefetches the account's row into the CPU cache. The returned word has no meaning. */
   touch(handle: AccountHandle): number {
     const page = this.#pages[handle >>> PAGE_SHIFT]!;
     const row = (handle & PAGE_MASK) * HOT_WORDS;
     return page[row]! ^ page[row + HotWord.creditsPosted]!;
   }
 
-  /** An account lies at pageOf(handle)[offsetOf(handle) + HotWord...]. */
+  /**
+   * Returns the page with the account's row. A field is at `offsetOf(handle)` plus its HotWord
+   * offset.
+   */
   pageOf(handle: AccountHandle): Uint32Array {
     return this.#pages[handle >>> PAGE_SHIFT]!;
   }
@@ -166,7 +179,7 @@ export class AccountStore {
     return (handle & PAGE_MASK) * HOT_WORDS;
   }
 
-  /** `word` is one of HotWord. */
+  /** Returns one word of the account's row. `word` is a HotWord offset. */
   wordOf(handle: AccountHandle, word: number): number {
     return this.pageOf(handle)[this.offsetOf(handle) + word]!;
   }
@@ -175,7 +188,7 @@ export class AccountStore {
     return this.wordOf(handle, HotWord.ledger);
   }
 
-  /** Creates an account from a record whose id is new. Its balances are zero. */
+  /** Creates an account with zero balances from the record at `at`, whose id must be new. */
   create(record: Uint32Array, at: number, timestampLo: number, timestampHi: number): AccountHandle {
     const handle = this.#append(record, at);
     const page = this.pageOf(handle);
@@ -189,7 +202,10 @@ export class AccountStore {
     return handle;
   }
 
-  /** Drops the accounts from this handle on: nothing knew them but the chain that is undone. */
+  /**
+   * Rolls back a failed chain: drops the accounts from handle `count` on, and truncates the list of
+   * changed accounts to `changedCount`.
+   */
   removeFrom(count: number, changedCount: number): void {
     while (this.#count > count) {
       this.#count -= 1;
@@ -205,7 +221,7 @@ export class AccountStore {
     this.#changed.truncate(changedCount);
   }
 
-  /** Every event that writes to an account must call this, or the books never learn of it. */
+  /** Marks the account as dirty. Every change must call this, or it is never written back. */
   markChanged(handle: AccountHandle): void {
     const page = this.#pages[handle >>> PAGE_SHIFT]!;
     const at = (handle & PAGE_MASK) * HOT_WORDS + HotWord.changed;
@@ -214,7 +230,10 @@ export class AccountStore {
     this.#changed.push(handle);
   }
 
-  /** Copies the account's record (RECORD_WORDS), or with `whole` its row (ACCOUNT_ROW_WORDS). */
+  /**
+   * Copies the account's record to `out` at `to`. With `whole`, copies its longer ACCOUNT row
+   * instead.
+   */
   copyOut(handle: AccountHandle, out: Uint32Array, to: number, whole: boolean): void {
     const page = this.pageOf(handle);
     const row = this.offsetOf(handle);
@@ -239,7 +258,7 @@ export class AccountStore {
     return cold[(handle & PAGE_MASK) * COLD_WORDS + COLD_USER_DATA_32]!;
   }
 
-  /** The account stands for those of another unit: its id's high half is all ones. */
+  /** Whether the account is a clearing account, which represents the accounts of another unit. */
   isClearing(handle: AccountHandle): boolean {
     return isHighHalfMax(this.pageOf(handle), this.offsetOf(handle) + HotWord.id);
   }
@@ -249,7 +268,10 @@ export class AccountStore {
     return equal(cold, (handle & PAGE_MASK) * COLD_WORDS, words, at);
   }
 
-  /** Returns the first account that was created at or after that time. Handles ascend with time. */
+  /**
+   * Returns the first account created at or after the timestamp (`lo`, `hi`), or `count` if there
+   * is none. A binary search, because handles ascend with time.
+   */
   firstFrom(lo: number, hi: number): AccountHandle {
     let from = 0;
     let end = this.#count;
@@ -263,7 +285,10 @@ export class AccountStore {
     return from as AccountHandle;
   }
 
-  /** Copies what has changed since the last call. The balances go into what `roomFor` gives. */
+  /**
+   * Returns the rows of new accounts and the balances of changed ones since the last call, and
+   * clears their dirty flags. `allocate` supplies the array for the balances.
+   */
   takeChanged(
     roomFor: RoomFor = (words) => new Uint32Array(words),
   ): Pick<WriteBatch, 'accounts' | 'balances'> {
@@ -271,7 +296,7 @@ export class AccountStore {
     const accounts = new Uint32Array(added * ACCOUNT_ROW_WORDS);
     for (let i = 0; i < added; i += 1) {
       this.copyOut((this.#firstNew + i) as AccountHandle, accounts, i * ACCOUNT_ROW_WORDS, true);
-      // These flags follow from the blocks when the books are loaded.
+      // The blocked flags are not stored, but derived from the blocks on loading.
       clearFlags(accounts, i * ACCOUNT_ROW_WORDS, BLOCKED);
     }
     const { length } = this.#changed;
@@ -287,8 +312,8 @@ export class AccountStore {
   }
 
   /**
-   * The accounts have left the cache since they changed. The first loop is so short that the
-   * processor waits for many of them at once.
+   * Writes BALANCE rows for the changed accounts `from` to `end` into `out` at `to`, and returns
+   * the offset after them. The first loop prefetches them, so that their cache misses overlap.
    */
   #takeBalances(from: number, end: number, out: Uint32Array, to: number): number {
     const changed = this.#changed.words;
@@ -317,12 +342,14 @@ export class AccountStore {
     return to;
   }
 
-  /** Spares an empty store the growth of its index while it is loaded. */
+  /**
+   * Sizes the index of an empty store for `count` accounts, so that it need not grow while loading.
+   */
   reserve(count: number): void {
     this.#index.reserve(count);
   }
 
-  /** Takes in accounts of the books. They come in the order of their handles. */
+  /** Loads stored ACCOUNT rows, which must come in order of their handles. */
   load(rows: Uint32Array): void {
     const index = this.#index;
     const step = FETCHED_TOGETHER * ACCOUNT_ROW_WORDS;
@@ -360,7 +387,10 @@ export class AccountStore {
     return slot;
   }
 
-  /** Stores what the client gave. Balances, times and links are the caller's to set. */
+  /**
+   * Adds an account with the record's fields. The caller must set its balances, timestamp, latest
+   * transfer and transfer count.
+   */
   #append(record: Uint32Array, at: number): AccountHandle {
     const handle = this.#count as AccountHandle;
     if (handle >>> PAGE_SHIFT === this.#pages.length) {

@@ -5,7 +5,10 @@ import { invariant } from '../invariant.ts';
 import { AccountFlag, TRANSFER_ROW_WORDS, TransferFlag, TransferWord } from '../layout.ts';
 import { type AccountStore, accountFlagsAt, setAccountFlags } from './account-store.ts';
 
-/** The blocks of one account by their ids, and how many of them block each side or an amount. */
+/**
+ * The blocks (freezes) in force on one account: their transfer rows by id, and how many stop
+ * debits, stop credits or freeze an amount.
+ */
 interface Standing {
   readonly rows: Map<string, Uint32Array>;
   debits: number;
@@ -22,27 +25,29 @@ interface Change {
 const { debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
 
 /**
- * The blocks that stand on the unit's accounts. A block is a pending transfer, so the books have it
- * as such, and a machine that starts gets the rows of those that are unresolved. An account's
- * blocked flags follow from these rows, and are in no stored account. Accounts without a block take
- * no memory here.
+ * The account blocks (freezes) in force in this unit. Each is an unresolved pending transfer, and
+ * is stored and reloaded as such. The accounts' blocked flags are derived from them, and never
+ * stored. Accounts without a block take no memory here.
  */
 export class Blocks {
   readonly #accounts: AccountStore;
   readonly #standing = new Map<AccountHandle, Standing>();
-  /** The open chain has made these changes. */
+  /** Undo log: the changes made by the current chain of linked events. */
   readonly #journal: Change[] = [];
 
   constructor(accounts: AccountStore) {
     this.#accounts = accounts;
   }
 
-  /** Gives the rows of the account's blocks, in any order. They may not be changed. */
+  /** Returns the transfer rows of the account's blocks (freezes), in any order. Read-only. */
   of(handle: AccountHandle): Uint32Array[] {
     return [...(this.#standing.get(handle)?.rows.values() ?? [])];
   }
 
-  /** Adds or removes the block of the TRANSFER row at `at`. `undo` reverts it if `isInChain`. */
+  /**
+   * Adds (`sign` 1) or removes (-1) the block (freeze) in the transfer row at `at`, and returns its
+   * account. With `isInChain`, `undo` can revert the change.
+   */
   change(rows: Uint32Array, at: number, sign: 1 | -1, isInChain: boolean): AccountHandle {
     const row = rows.slice(at, at + TRANSFER_ROW_WORDS);
     const handle = this.#accounts.find(row, TransferWord.debitAccountId);
@@ -58,7 +63,10 @@ export class Blocks {
     }
   }
 
-  /** A new chain begins, so what the last one changed stays. */
+  /**
+   * Makes the previous chain's changes permanent by clearing the undo log. Called when a chain
+   * begins.
+   */
   keep(): void {
     if (this.#journal.length > 0) this.#journal.length = 0;
   }

@@ -13,7 +13,7 @@ import type { EventTime } from './event-time.ts';
 import type { Timeouts } from './timeouts.ts';
 
 const ACCOUNT_WORDS = 32;
-/** A saved account is its handle, then the account as it was. */
+/** Size in words of an undo record: an account's handle, then its row before the change. */
 const SAVED_WORDS = 1 + ACCOUNT_WORDS;
 
 /** The parts of the ledger's state that rolling back a chain of linked events restores. */
@@ -39,9 +39,8 @@ interface ChainResults {
 }
 
 /**
- * A chain is a run of linked events, which is applied whole, or undone so that nothing of it is
- * left. While it is open every account is saved as it was before each change; all else only ever
- * grows, and is cut back.
+ * The undo log that makes a chain of linked events atomic. While a chain is open, each account is
+ * saved before it changes. Most other state is append-only, and is rolled back by truncation.
  */
 export class Chain {
   open = false;
@@ -62,7 +61,10 @@ export class Chain {
   #digestA = 0;
   #digestB = 0;
 
-  /** The chain's first event is about to be applied. */
+  /**
+   * Opens a chain of linked events, and records the state to roll back to. Call it before the
+   * chain's first event.
+   */
   begin(state: Undoable, results: ChainResults): void {
     invariant(!this.open, 'a chain begins inside another');
     this.open = true;
@@ -85,7 +87,10 @@ export class Chain {
     state.blocks.keep();
   }
 
-  /** Must be called before every change of an account. */
+  /**
+   * Saves the account to the undo log if a chain is open. Call it before every change of an
+   * account.
+   */
   save(state: Undoable, handle: AccountHandle): void {
     if (!this.open) return;
     const at = this.#saved.addRow(SAVED_WORDS);
@@ -97,7 +102,8 @@ export class Chain {
   }
 
   /**
-   * The event in hand has failed: all before it in the chain are undone, and their results say so.
+   * Fails the chain at the current event: rolls back its earlier events, and changes their results
+   * to `linked_event_failed`.
    */
   break(state: Undoable, results: ChainResults): void {
     invariant(this.open && !this.broken, 'there is no chain to break');
@@ -106,7 +112,7 @@ export class Chain {
     this.#failResults(state, results);
   }
 
-  /** Undoes all that was done since the chain began, but for results. */
+  /** Rolls back everything since `begin`, except the results and the clock. */
   undo(state: Undoable): void {
     invariant(this.open, 'there is no chain to undo');
     state.blocks.undo();
@@ -140,7 +146,7 @@ export class Chain {
       for (let word = 0; word < ACCOUNT_WORDS; word += 1) page[row + word] = words[at + 1 + word]!;
       totals.addBalances(total, page, row + HotWord.debitsPending);
     }
-    // The marks of change are as they were too, so the list of those marked must be.
+    // The accounts' dirty flags were restored too, so the list of dirty accounts must match.
     state.accounts.removeFrom(this.#accounts, this.#changed);
   }
 
@@ -159,8 +165,8 @@ export class Chain {
   }
 
   /**
-   * Each event of the chain failed at its own time. The clock stands at the one that broke the
-   * chain, and comes back there.
+   * Overwrites the results of the chain's earlier events with `linked_event_failed`, each at its
+   * own timestamp. Leaves the clock at the event that failed.
    */
   #failResults(state: Undoable, results: ChainResults): void {
     const { time, digest } = state;

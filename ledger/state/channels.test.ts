@@ -5,7 +5,7 @@ import { Channels, finishedThrough } from './channels.ts';
 const FAR_UNIT = 2;
 
 it.each([1, 40])(
-  'counts what was finished out of order before a restart, once all before it is too (%i sequences)',
+  'counts crossings that finished out of order before a restart, once all earlier ones finish (%i sequences)',
   (later) => {
     const last = 1 + later;
     const channel = new Uint32Array(CHANNEL_ROW_WORDS);
@@ -24,7 +24,7 @@ it.each([1, 40])(
   },
 );
 
-it('sums up which crossings are open, however they came to be', () => {
+it('has a checksum of the open crossings that does not depend on their history', () => {
   const sumOf = (sequences: number[], closed?: number) => {
     const channel = new Uint32Array(CHANNEL_ROW_WORDS);
     channel[ChannelRowWord.otherUnit] = FAR_UNIT;

@@ -22,54 +22,68 @@ import { clearWords, copyWords, readSafeU64, WordBuffer, writeSafeU64 } from '..
 import { CLOSED_ROW_WORDS } from '../write-batch.ts';
 import { SequenceWindow } from './sequence-window.ts';
 
-/** A decision has these words in its window. */
+/**
+ * Word offsets in a remembered decision on another unit's cross-unit transfer (`Channel.decided`).
+ */
 export const DecidedWord = {
   status: 0,
-  /** A decision of the status `crossing_opened` has a place in the pool here (decideLater). */
+  /**
+   * Time of the decision (u64). While the status is `crossing_opened`, it holds instead the pool
+   * slot of the crossing that forwarded the chain member.
+   */
   timestamp: 1,
 } as const;
 const DECIDED_WORDS = 3;
 const AMOUNT_WORDS = 4;
 /**
- * This many crossings to one unit may be open (49 MiB), and so many may come after the oldest open
- * one, whose decisions that unit keeps.
+ * Maximum number of open cross-unit transfers to one other unit (49 MiB), before new ones must
+ * wait.
  */
 const OPEN_MAX = 1 << 18;
+/**
+ * Maximum number of sequences from the oldest open cross-unit transfer to the newest, before new
+ * ones must wait. The other unit must keep its decisions on all of them.
+ */
 const UNFINISHED_MAX = 1 << 24;
 
-/** This unit's part of the channel to one other unit has both of its roles. */
+/**
+ * This unit's state for cross-unit transfers (crossings) with one other unit: an outbox of those
+ * that it started, and its decisions on those that it received.
+ */
 export interface Channel {
   readonly otherUnit: number;
-  /**
-   * As a home unit this one gave out `lastSequence` last, and each open crossing has its place in
-   * the pool, plus 1, in `open`.
-   */
+  /** The last sequence number that this unit assigned to a transfer to the other unit. */
   lastSequence: number;
   /**
-   * This many of the sequences were for crossings that no row tells of (ChannelRowWord.chained).
+   * Number of assigned sequences whose crossings wrote no row when they opened: chain members and
+   * the kind `earmarked`.
    */
   chained: number;
+  /** The pool slot, plus 1, of each unfinished transfer to the other unit, by sequence. */
   readonly open: SequenceWindow;
   openCount: number;
   /**
-   * As a far unit this one has forgotten its decisions through this sequence. Those after it are in
-   * `decided`.
+   * The sequence up to which this unit has discarded its decisions on the other unit's transfers.
+   * Later decisions are in `decided`.
    */
   forgottenThrough: number;
   readonly decided: SequenceWindow;
   /**
-   * Some decisions tell what was booked, if that is not 0 (DecisionRowWord.amount). The map is by
-   * sequence, and only looked up by key.
+   * The nonzero amounts booked by decided transfers that balance both sides, by sequence. No result
+   * depends on the map's order.
    */
   readonly amounts: Map<number, Uint32Array>;
-  /** The last plain crossing used this clearing account, so the next one need not search. */
+  /** Cache of the clearing account that the fast path used last, or NO_ACCOUNT. */
   clearing: AccountHandle;
   changed: boolean;
-  /** This was the last sequence opened when the changes were taken last. */
+  /** The value of `lastSequence` when the last write batch was taken. */
   takenThrough: number;
 }
 
-/** Tells which crossings were opened, closed and decided since the changes were taken last. */
+/**
+ * The cross-unit transfers that were opened, closed and decided since the last write batch, and the
+ * channels that changed, as packed rows.
+ */
 export interface CrossingChanges {
   readonly opened: Uint32Array;
   readonly closed: Uint32Array;
@@ -77,19 +91,28 @@ export interface CrossingChanges {
   readonly channels: Uint32Array;
 }
 
-/** All that a unit knows of crossings at one moment, as OPEN, DECISION and CHANNEL rows. */
+/**
+ * A unit's complete state of cross-unit transfers at one moment, as OPEN, DECISION and CHANNEL
+ * rows.
+ */
 export type CrossingRows = Omit<CrossingChanges, 'closed'>;
 
-/** Whoever compares the channels of several units reads them through this, and changes nothing. */
+/** A read-only view of a unit's cross-unit transfers, for code that compares several units. */
 export type ChannelsView = Pick<Channels, 'find' | 'findOpen' | 'pool'>;
 
-/** A unit has its open crossings, decisions and channels here. */
+/**
+ * A unit's state of the two-phase commit with each other unit: its open cross-unit transfers
+ * (crossings), and its decisions on theirs.
+ */
 export class Channels {
   readonly pool = new OpenPool();
-  /** This adds up the keys of all open crossings, in any order, so that replicas can compare them. */
+  /**
+   * Order-independent checksum of the keys of all open cross-unit transfers, for comparing
+   * replicas.
+   */
   openSum = 0;
   readonly #byUnit: (Channel | undefined)[] = [];
-  /** Channels ascend by the other unit. */
+  /** All channels, ascending by the other unit's number. */
   readonly #all: Channel[] = [];
   readonly #closed = new WordBuffer();
   readonly #decisions = new WordBuffer();
@@ -108,7 +131,7 @@ export class Channels {
     return this.#byUnit[otherUnit] ?? this.#add(otherUnit, 0, 0, 1);
   }
 
-  /** The next fold takes at most so many bytes for crossings. */
+  /** Upper bound on the bytes that cross-unit transfers add to the next write batch. */
   get changedBytes(): number {
     const words =
       this.#closed.length +
@@ -125,8 +148,8 @@ export class Channels {
   }
 
   /**
-   * The other unit answers nothing any more, or not all. New transfers to it are to wait, or they
-   * would fill the memory.
+   * Whether too many transfers to `otherUnit` are unfinished. New ones must then wait
+   * (backpressure), or they would fill the memory.
    */
   isFull(otherUnit: number): boolean {
     const channel = this.#byUnit[otherUnit];
@@ -135,7 +158,10 @@ export class Channels {
     return channel.openCount >= OPEN_MAX || unfinished >= UNFINISHED_MAX;
   }
 
-  /** Gives out the next sequence and a place in the pool. The caller fills the row's record. */
+  /**
+   * Opens a cross-unit transfer with the channel's next sequence, and returns its pool slot. The
+   * caller fills in the row's record.
+   */
   open(channel: Channel, kind: number, flags: number): OpenPlace {
     const sequence = channel.lastSequence + 1;
     const place = this.pool.take();
@@ -153,7 +179,7 @@ export class Channels {
     return place;
   }
 
-  /** Returns the place of an open crossing, or -1. */
+  /** Returns the pool slot of the open cross-unit transfer with this sequence, or -1. */
   findOpen(channel: Channel, sequence: number): OpenPlace {
     const at = channel.open.find(sequence);
     return (at < 0 ? -1 : channel.open.words[at]! - 1) as OpenPlace;
@@ -164,7 +190,7 @@ export class Channels {
     channel.openCount -= 1;
     this.openSum = (this.openSum - keyHash(channel, sequence)) | 0;
     this.pool.release(place);
-    // A crossing that was opened and closed between two folds never reaches the books.
+    // A crossing that opened and closed between two write batches was never stored.
     if (sequence > channel.takenThrough) return;
     const row = this.#closed.addRow(CLOSED_ROW_WORDS);
     this.#closed.words[row] = channel.otherUnit;
@@ -172,8 +198,9 @@ export class Channels {
   }
 
   /**
-   * The unit that asked has to wait: the member's own crossing is open, at that place in the pool.
-   * The books know this from the open row.
+   * Records that the decision on another unit's chain member is pending, because this unit has
+   * forwarded it by the open crossing at `slot`. It is not stored: loading restores it from that
+   * OPEN row.
    */
   decideLater(channel: Channel, sequence: number, place: OpenPlace): void {
     setDecision(channel, sequence, InternalStatus.crossing_opened, place, 0);
@@ -196,7 +223,8 @@ export class Channels {
   }
 
   /**
-   * The home unit has completed all sequences up to this one, and will never ask for them again.
+   * Discards the decisions up to `sequence`, which the originating unit has completed and will
+   * never request again.
    */
   forgetThrough(channel: Channel, sequence: number): void {
     if (sequence <= channel.forgottenThrough) return;
@@ -209,8 +237,9 @@ export class Channels {
   }
 
   /**
-   * Copies open rows, ascending by far unit and sequence: all, or those opened since the last fold,
-   * of each channel at most `max`.
+   * Returns copies of the OPEN rows of unfinished cross-unit transfers, ascending by far unit and
+   * sequence, and at most `max` per unit. With `sinceTaken`, only those opened since the last write
+   * batch.
    */
   copyOpen(sinceTaken: boolean, max = Number.POSITIVE_INFINITY): Uint32Array {
     const countMax = Math.min(this.pool.count, max * this.#all.length || 0);
@@ -233,18 +262,21 @@ export class Channels {
     return rows.subarray(0, at);
   }
 
-  /** Copies everything, but for the kinds of decisions, which memory does not keep. */
+  /**
+   * Returns the complete state of cross-unit transfers as rows. The decisions' kinds are 0, because
+   * memory does not keep them.
+   */
   copyAll(): CrossingRows {
     const channels = new WordBuffer();
     for (const channel of this.#all) addChannel(channels, channel);
-    // The open row of a chain that goes on tells that its decision is yet to come.
+    // A pending decision on a forwarded chain follows from its OPEN row.
     const decisions = this.copyDecided((status) => status !== InternalStatus.crossing_opened);
     return { opened: this.copyOpen(false), decisions, channels: channels.take() };
   }
 
   /**
-   * Copies the decisions that are not forgotten and have a wanted status, as DECISION rows without
-   * their kinds, ascending by home unit and sequence.
+   * Returns the remembered decisions whose status `isWanted`, as DECISION rows with kind 0,
+   * ascending by originating unit and sequence.
    */
   copyDecided(isWanted: (status: number) => boolean): Uint32Array {
     const rows = new WordBuffer();
@@ -278,7 +310,10 @@ export class Channels {
     return { opened, closed: this.#closed.take(), decisions, channels: channels.take() };
   }
 
-  /** Loads channels first, then what is open and decided on them. */
+  /**
+   * Loads the stored channels and decisions. `opened` only positions the channels' windows: pass
+   * each of its rows to `loadOpen` afterwards.
+   */
   load(channels: Uint32Array, opened: Uint32Array, decisions: Uint32Array): void {
     const firstOpen = new Map<number, number>();
     for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {
@@ -307,7 +342,7 @@ export class Channels {
     }
   }
 
-  /** Loads an open row of the books, and returns its place. */
+  /** Loads the stored OPEN row of a cross-unit transfer, and returns its pool slot. */
   loadOpen(rows: Uint32Array, at: number): OpenPlace {
     const channel = this.#loaded(rows[at + OpenRowWord.farUnit]!);
     const sequence = readSafeU64(rows, at + OpenRowWord.sequence);
@@ -348,7 +383,8 @@ export class Channels {
       changed: false,
       takenThrough: last,
     };
-    // After a restart sequences behind an open one may be complete: they must count once it is.
+    // Sequences after an open one may have completed before the restart. They must count as
+    // finished once that one is.
     channel.open.reach(last);
     this.#byUnit[otherUnit] = channel;
     this.#all.push(channel);
@@ -368,7 +404,9 @@ export class Channels {
     this.#changedCount += 1;
   }
 
-  /** Decisions that are forgotten by now are left out, for the books need not learn of them. */
+  /**
+   * Returns the new DECISION rows for a write batch, without those that are acknowledged already.
+   */
   #takeDecisions(): Uint32Array {
     const { words, length } = this.#decisions;
     let kept = 0;
@@ -420,7 +458,10 @@ function setDecision(channel: Channel, sequence: number, status: number, lo: num
   words[at + DecidedWord.timestamp + 1] = hi;
 }
 
-/** The home unit has completed every sequence up to this one. */
+/**
+ * Returns the sequence up to which all of this unit's cross-unit transfers on the channel are
+ * complete.
+ */
 export function finishedThrough(channel: Channel): number {
   return Math.min(channel.open.first - 1, channel.lastSequence);
 }

@@ -8,9 +8,9 @@ import type { AccountStore } from './account-store.ts';
 const W = TransferWord;
 
 /**
- * The transfers of the sub-batch in hand that their gateway will send again. Later ones must not
- * overtake them where the order matters. The gateway has no hints for these (earlier.ts), for it expects
- * a sub-batch to be applied in order.
+ * The transfers of the current sub-batch that had no effect and that the gateway will retry. Later
+ * transfers must not overtake them where the order matters. The gateway's ordering hints don't
+ * cover them, because it expects a sub-batch to be applied in order.
  */
 export class Deferred {
   isEmpty = true;
@@ -41,13 +41,19 @@ export class Deferred {
     }
   }
 
-  /** The transfer has the id of a deferred one, or resolves one, or the same pending transfer. */
+  /**
+   * Whether the transfer at `at` must wait for a deferred one: its id, or the pending id that it
+   * resolves, is a deferred transfer's id or pending id.
+   */
   sharesId(record: Uint32Array, at: number): boolean {
     if (this.isEmpty) return false;
     if (this.#ids.has(keyOf(record, at + W.id))) return true;
     return resolves(record, at) && this.#ids.has(keyOf(record, at + W.pendingId));
   }
 
+  /**
+   * Returns the ordering hint that bounds what the deferred transfers may do to the account, or 0.
+   */
   hintOf(handle: AccountHandle): number {
     const tally = this.isEmpty ? undefined : this.#tallies.get(handle);
     return tally === undefined ? 0 : hintOf(tally, 0);

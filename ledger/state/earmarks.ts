@@ -5,32 +5,51 @@ import { copyWords, WordBuffer } from '../words.ts';
 import { type AccountStore, accountFlagsAt, HotWord, setAccountFlags } from './account-store.ts';
 
 /**
- * An account's room for debits is its posted credits less all its debits; its room for credits is
- * the reverse. Limits and balancing go by these. Each sum has five words, for many amounts add up.
+ * Word offsets in an account's earmarks: what open cross-unit transfers may still do to it. Its
+ * debit headroom is its posted credits minus all its debits, and its credit headroom the reverse.
+ * Limits and balancing depend on these. Each sum is a u160.
  */
 export const EarmarkWord = {
-  /** Open crossings may lower the room for debits, and for credits, by so much. */
+  /**
+   * The total (u160) by which open cross-unit transfers may lower the account's headroom for
+   * debits.
+   */
   lowersDebitRoom: 0,
   lowersCreditRoom: 5,
-  /** They may raise it by so much. */
+  /**
+   * The total (u160) by which open cross-unit transfers may raise the account's headroom for
+   * debits.
+   */
   raisesDebitRoom: 10,
   raisesCreditRoom: 15,
-  /** This many sides of open crossings are on the account. */
+  /** Number of sides of open cross-unit transfers on the account. */
   sides: 20,
-  /** This many of them close the account or open it again, or set or lift a block. */
+  /**
+   * Number of open cross-unit transfers that close or reopen the account, or set or lift a block
+   * (freeze) on it.
+   */
   closers: 21,
-  /** This many take all the room that there is, so it must not change. */
+  /**
+   * Number of open balancing transfers that take the account's entire headroom, which therefore
+   * must not change.
+   */
   sweeps: 22,
-  /** This many balance that side and got all that they asked for, so the room must not run out. */
+  /**
+   * Number of open `balancingDebit` transfers that got their full requested amount, so the
+   * account's debit headroom must not go negative.
+   */
   debitFloors: 23,
   creditFloors: 24,
-  /** A waiting request has this turn, or it is 0 (priorities.ts). */
+  /**
+   * Ticket of the waiting request that has priority on the account during this entry, possibly with
+   * the bit EXCLUSIVE. 0: none.
+   */
   priority: 25,
-  /** This many of the sides are of new transfers without a `hold`. */
+  /** Number of sides of open new transfers on the account that have no `reservation` row. */
   newSides: 26,
 } as const;
 const EARMARK_WORDS = 27;
-/** Rules look at no more of an account than this. */
+/** Number of leading words of an account's row that the transfer rules read. */
 const VIEW_WORDS = HotWord.debitsPending + BALANCES_WORDS;
 
 interface Owner {
@@ -39,18 +58,21 @@ interface Owner {
 }
 
 /**
- * Tells what open crossings may do to each account. No balance shows it, for a crossing that fails
- * must leave no trace. It follows from the open rows alone (transfers/earmark.ts), and decides who
- * must wait for them (transfers/undecided.ts).
+ * The escrow reservations (earmarks) of open cross-unit transfers, summed per account. No balance
+ * shows them, because a transfer that fails must leave no trace. They are derived from the OPEN
+ * rows (transfers/earmark.ts), and determine which events must wait (transfers/undecided.ts).
  *
- * The earmarks of all accounts lie in one array, and an account has its place in HotWord.earmarks
- * for as long as it has any. Place 0 stays all zeros.
+ * All are in one array. An account has a slot there, whose offset is in `HotWord.earmarks`, while
+ * it has any. The slot at offset 0 stays all zeros.
  */
 export class Earmarks {
   readonly #owner: Owner;
   readonly #rows = new WordBuffer();
   readonly #free: number[] = [];
-  /** The rules see a debit and a credit account at once, so there are two views. */
+  /**
+   * Scratch copies of accounts that `pageOf` returns: one for the debit side and one for the credit
+   * side.
+   */
   readonly #views = [new Uint32Array(VIEW_WORDS), new Uint32Array(VIEW_WORDS)] as const;
 
   constructor(owner: Owner) {
@@ -58,7 +80,10 @@ export class Earmarks {
     this.#rows.addRow(EARMARK_WORDS);
   }
 
-  /** These are good until the next `take`. */
+  /**
+   * The array with all accounts' earmarks (reservations). Valid until the next `take`, which may
+   * replace it.
+   */
   get words(): Uint32Array {
     return this.#rows.words;
   }
@@ -67,18 +92,24 @@ export class Earmarks {
     return this.words.byteLength;
   }
 
-  /** `word` is one of the counts in EarmarkWord. */
+  /**
+   * Returns one of the account's counters of open cross-unit transfers, or its priority. `word` is
+   * an EarmarkWord offset.
+   */
   count(handle: AccountHandle, word: number): number {
     return this.words[this.#placeOf(handle) + word]!;
   }
 
-  /** Only reads, so that the account's earmarks are in the cache when they are needed. */
+  /** Prefetches the account's earmarks into the CPU cache. The returned word has no meaning. */
   touch(handle: AccountHandle): number {
     const place = this.#placeOf(handle);
     return this.words[place]! ^ this.words[place + EARMARK_WORDS - 1]!;
   }
 
-  /** Returns the account's place, which it gets now if it had none. */
+  /**
+   * Returns the offset in `words` of the account's earmarks (reservations), and allocates a slot if
+   * it has none.
+   */
   take(handle: AccountHandle): number {
     const known = this.#placeOf(handle);
     if (known !== 0) return known;
@@ -87,7 +118,7 @@ export class Earmarks {
     return place;
   }
 
-  /** Takes the account's place back if nothing is left in it. */
+  /** Frees the account's slot if it has no open cross-unit transfer and no priority left. */
   release(handle: AccountHandle): void {
     const place = this.#placeOf(handle);
     const { words } = this;
@@ -96,16 +127,20 @@ export class Earmarks {
     this.#setPlace(handle, 0);
   }
 
-  /** Adds an amount to the sum at that word, or takes it out again. */
+  /**
+   * Adds (`sign` 1) or subtracts (-1) the u128 at `at` of `amount` to or from the u160 at offset
+   * `sum` of `words`.
+   */
   move(sum: number, sign: 1 | -1, amount: Uint32Array, at: number): void {
     if (sign === 1) addToSum(this.words, sum, amount, at);
     else takeFromSum(this.words, sum, amount, at);
   }
 
   /**
-   * To the rules the account lies here, at `offsetOf`. On a clearing account earmarks count as
-   * pending, so that what was found to fit still does when it is booked. Before
-   * RuleVersion.serializable they did so on all accounts.
+   * Returns the page, for use with `offsetOf`, of the account as the transfer rules must see it.
+   * For a clearing account it is a copy with the earmarked (reserved) amounts added as pending, so
+   * that they still fit when they are booked. Before RuleVersion.serializable that applies to all
+   * accounts.
    */
   pageOf(handle: AccountHandle, side: 'debit' | 'credit'): Uint32Array {
     const { accounts } = this.#owner;

@@ -1,8 +1,8 @@
 import { invariant } from '../invariant.ts';
 
 /**
- * A timestamp is two words, which are signed integers: an unsigned one past 2^31 in a field would
- * be an object of its own for every event. `>>> 0` gives their value.
+ * A timestamp (ns) as two signed 32-bit words. V8 would allocate a heap number for an unsigned
+ * field above 2^31 on every event. `>>> 0` returns a word's unsigned value.
  */
 export class EventTime {
   lo = 0;
@@ -17,12 +17,11 @@ export class EventTime {
     return hi < this.hi || (hi === this.hi && lo >>> 0 < this.lo >>> 0);
   }
 
-  /** Goes on to the next event. */
+  /** Advances by 1 ns, to the next event's timestamp. */
   next(): void {
     this.lo = (this.lo + 1) | 0;
     if (this.lo !== 0) return;
     this.hi = (this.hi + 1) | 0;
-    // Timestamps end below 2^63.
     invariant(this.hi >= 0, 'a timestamp is past 2^63 - 1');
   }
 }

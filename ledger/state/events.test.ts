@@ -25,9 +25,7 @@ interface Told {
   readonly body: Uint32Array;
 }
 
-/**
- * The unit has two accounts in its log already, and tells what the log says since the last look.
- */
+/** A unit with two accounts. `take` returns its audit records since the previous call. */
 class Watched {
   readonly unit = new UnitUnderTest(1, 0);
   #cursor = { row: 0n, event: 0 };
@@ -67,7 +65,7 @@ class Watched {
 const kindsOf = (told: readonly Told[]) => told.map(({ kind }) => kind);
 const K = RECORD_KIND;
 
-it('the first entry tells its rules and the slots', () => {
+it('the first entry records its rule version and the hash slots', () => {
   const unit = new UnitUnderTest(1, 0);
   unit.initialise();
   unit.batch();
@@ -77,7 +75,7 @@ it('the first entry tells its rules and the slots', () => {
   expect(contents).toEqual([new Uint32Array(Uint16Array.from(unit.plain.slots!).buffer)]);
 });
 
-it('every account is told as it was created: also clearing accounts, and parts of spread ones', () => {
+it('every account is recorded as it was created, including clearing accounts and parts of spread ones', () => {
   const watched = new Watched();
   watched.accounts(accountIn(1, 2));
   const spread = accountOf({ id: spreadId(0), flags: AccountBit.spread });
@@ -90,7 +88,7 @@ it('every account is told as it was created: also clearing accounts, and parts o
   expect(accounts[2]).toMatchObject({ creditsPending: 0n, ledger: 1 });
 });
 
-it('a chain that fails leaves nothing but a burnt id', () => {
+it('a chain that fails leaves only a failed id', () => {
   const watched = new Watched();
   const [first, second] = watched.transfers(
     { id: 1n, flags: F.linked },
@@ -112,7 +110,7 @@ it('a chain that fails leaves nothing but a burnt id', () => {
   expect(unpackAccount(told[1]!.body, 0).id).toBe(accountIn(1, 4));
 });
 
-it('a post of less than was reserved is followed by what it gave back', () => {
+it('a partial post is followed by the remainder that it released', () => {
   const watched = new Watched();
   const ends = { credit: 0n, debit: 0n, ledger: 0, code: 0, pendingId: 1n };
   watched.transfers({ id: 1n, amount: 10n, flags: F.pending });
@@ -127,7 +125,7 @@ it('a post of less than was reserved is followed by what it gave back', () => {
   expect(unpackTransfer(rest!.body, 0)).toEqual({ ...posted, amount: 6n });
 });
 
-it('a refusal is told once, however often it is asked for', () => {
+it('a refusal is recorded once, however often the decide is repeated', () => {
   const watched = new Watched();
   const record = transferOf({ id: 5n, debit: far, credit: accountIn(1, 7), timestamp: 1n });
   const items = [{ sequence: 1n, kind: CrossingKind.transfer, record }];
@@ -155,7 +153,7 @@ it('a seal comes before what is booked after it', () => {
   expect(body[SealBodyWord.contentBytes]).toBe(seal.byteLength);
 });
 
-it('a key is taken if it is of the next generation, also after a restart', () => {
+it('a key is accepted only if it has the next generation, also after a restart', () => {
   const watched = new Watched();
   const { unit } = watched;
   const key = (generation: number) =>

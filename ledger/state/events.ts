@@ -1,3 +1,5 @@
+// Writes EVENT rows, which pass to the audit log the state changes that have no transfer row.
+
 import {
   AuditRecordWord,
   BODY_WORDS,
@@ -22,7 +24,9 @@ import { copy, equal, subtract } from '../u128.ts';
 import { copyRecord, copyU64, writeSafeU64 } from '../words.ts';
 import type { LedgerState } from './state.ts';
 
-/** Tells of the account that was created last. */
+/**
+ * Records the creation of an account for the audit log. Call it right after creating the account.
+ */
 export function noteAccount(state: LedgerState, handle: AccountHandle): void {
   const body = addEvent(state, RECORD_KIND.account);
   state.accounts.copyOut(handle, state.events.rows.words, body, false);
@@ -36,7 +40,9 @@ export function recordFailedId(state: LedgerState, words: Uint32Array, id: numbe
   rows[body + FailedIdRowWord.timestamp + 1] = state.time.hi;
 }
 
-/** Tells of a transfer of another unit that this one has refused just now. */
+/**
+ * Records for the audit log that this unit has just refused a cross-unit transfer from `homeUnit`.
+ */
 export function noteRefusal(
   state: LedgerState,
   homeUnit: number,
@@ -55,8 +61,8 @@ export function noteRefusal(
 }
 
 /**
- * The row booked last posts less than the pending transfer at `p` had reserved, and all of that was
- * given back.
+ * Records for the audit log the unposted remainder of the pending transfer at `p`, if the post that
+ * was booked last took less than was reserved.
  */
 export function noteRemainder(state: LedgerState, pending: Uint32Array, p: number): void {
   const { rows } = state.ids;
@@ -92,8 +98,8 @@ export function noteSeal(state: LedgerState, seal: Uint32Array): void {
 }
 
 /**
- * Applies a `keys` sub-batch whose body is at `at`, and returns its status. Two leaders may bring
- * the same generation: only one does.
+ * Rotates the audit log's key by the `keys` sub-batch body at `at`, and returns the status. Only
+ * the next generation is accepted, because two leaders may propose the same one.
  */
 export function takeKey(state: LedgerState, words: Uint32Array, at: number): number {
   if (words[at] !== state.keyGeneration + 1) return InternalStatus.other_key_generation;
@@ -107,8 +113,8 @@ export function takeKey(state: LedgerState, words: Uint32Array, at: number): num
 }
 
 /**
- * Adds the event that a record of the audit log was made of. A seal and a slot map come with their
- * content.
+ * Recreates the EVENT row from which an audit log record was made. `content` is the packed seal or
+ * slot table for those two kinds.
  */
 export function noteRecord(
   state: LedgerState,
@@ -126,7 +132,10 @@ export function noteRecord(
   }
 }
 
-/** Adds a row, with its content in the rows behind it. */
+/**
+ * Adds an EVENT row followed by rows that hold `content`. Returns the offset of the first row's
+ * body.
+ */
 function noteLong(state: LedgerState, kind: number, content: Uint32Array): number {
   const parts = 1 + Math.ceil(content.length / BODY_WORDS);
   const first = addEvent(state, kind, parts);
@@ -139,8 +148,8 @@ function noteLong(state: LedgerState, kind: number, content: Uint32Array): numbe
 }
 
 /**
- * Adds a row, and returns where its body starts in `state.events.rows.words`. That is good until
- * the next row comes.
+ * Adds an EVENT row for the audit log, and returns the offset of its body in
+ * `state.events.rows.words`. The next row may replace that array.
  */
 export function addEvent(state: LedgerState, kind: number, parts = 1, part = 0): number {
   const { events } = state;

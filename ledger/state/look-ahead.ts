@@ -8,7 +8,7 @@ import type { Channel, Channels } from './channels.ts';
 import type { Earmarks } from './earmarks.ts';
 
 /**
- * This many events are looked ahead at together: all that they touch fits in a core's own cache.
+ * Number of events whose accounts are prefetched together. What they touch fits one core's cache.
  */
 export const LOOK_AHEAD_EVENTS = 256;
 
@@ -22,27 +22,27 @@ interface Prefetched {
 }
 
 /**
- * Finds the accounts of the next events and the hashes of their ids, one short loop a step, so that
- * the processor waits for the memory of many events side by side: one after the other, this waiting
- * is most of what a transfer takes. No transfer creates an account that another could name.
+ * Software prefetching: finds the accounts and id hashes of the next events in short loops, so that
+ * their cache misses overlap. One at a time, those misses would be most of a transfer's cost.
+ * Looking ahead is safe because no transfer creates an account that a client may name.
  */
 export class LookAhead {
   /**
-   * The debit account of event i is handles[2 * i], and the credit account is handles[2 * i + 1].
-   * NO_ACCOUNT stands for none.
+   * The accounts of the prefetched events: event i's debit account at 2i, and its credit account at
+   * 2i + 1. NO_ACCOUNT if it is not in this unit.
    */
   readonly handles = new Int32Array(2 * LOOK_AHEAD_EVENTS);
-  /** These are the hashes of the transfers' ids. */
+  /** The hash of each prefetched transfer's id. */
   readonly hashes = new Int32Array(LOOK_AHEAD_EVENTS);
   readonly #accountHashes = new Int32Array(2 * LOOK_AHEAD_EVENTS);
   readonly #places = new Int32Array(LOOK_AHEAD_EVENTS);
-  /**
-   * Reads that are made only to bring a line into the cache must have a use, or the compiler drops
-   * them.
-   */
+  /** Sink for prefetched words, because the compiler would remove reads whose values are unused. */
   touched = 0;
 
-  /** Looks at `count` records, which lie `stride` words apart from the one at `from` on. */
+  /**
+   * Prefetches for `count` transfer records, `stride` words apart from `from` on, and fills
+   * `handles` and `hashes`.
+   */
   fill(state: Prefetched, words: Uint32Array, from: number, count: number, stride: number): void {
     this.#hash(state, words, from, count, stride);
     this.#touchSlots(state, count);
@@ -51,7 +51,10 @@ export class LookAhead {
     this.#checkIds(state, words, from, count, stride);
   }
 
-  /** Looks at the open crossings that the items of a Complete name, from the one at `from` on. */
+  /**
+   * Prefetches the open cross-unit transfers named by `count` items of a `complete` sub-batch from
+   * `from` on, and fills `handles` and `hashes`.
+   */
   touchOpen(
     state: Prefetched,
     channel: Channel,
@@ -95,8 +98,8 @@ export class LookAhead {
   }
 
   /**
-   * This loop only reads. A branch on what is read, taken wrongly, would wait for that read and
-   * start all others anew.
+   * Prefetches the index slots of the accounts and ids. It must not branch on what it reads,
+   * because a misprediction would stall on that read and restart the others.
    */
   #touchSlots({ accounts, ids }: Prefetched, count: number): void {
     const { hashes } = this;
@@ -151,8 +154,8 @@ export class LookAhead {
 }
 
 /**
- * All ids of other units get the hash 0, so that looking for them costs no miss of the cache. Every
- * unit has clearing and spread accounts, whatever their slots.
+ * Returns the hash of the account id at `at`, or 0 if it can't be in this unit, so that looking it
+ * up causes no cache miss.
  */
 function hashIfHere(state: Prefetched, words: Uint32Array, at: number): number {
   const mayBeHere = Number(state.owns(words, at)) | Number(mayBeInAnyUnit(words, at));

@@ -16,7 +16,7 @@ const NOBODY = accountIn(2, 7);
 
 type Noted = Partial<TransferFields> & { note?: string };
 
-/** A transfer with a `note` gets the flag. Gives the results. */
+/** Applies transfers and returns their results. One with a `note` gets the flag `noted`. */
 function book(units: TwoUnits, transfers: Noted[], overUnits = false) {
   const events = transfers.map(({ note, flags = 0, ...fields }) =>
     transferOf({ debit: PAYER, credit: BANK, ...fields, flags: note ? flags | noted : flags }),
@@ -49,7 +49,7 @@ it('stores the notes of booked transfers under their ids and timestamps, and no 
   ]);
 });
 
-it('gives a post the flag of its own note, and not that of its hold', () => {
+it('gives a post the flag of its own note, and not that of its pending transfer', () => {
   const units = new TwoUnits();
   const post = { flags: postPendingTransfer, amount: 0n };
   book(units, [
@@ -95,7 +95,7 @@ it.each([
   expect([more, stored(units, 2)]).toEqual([[], []]);
 });
 
-it('tells a retry that has lost or gained a note', () => {
+it('detects a retry that has lost or gained a note', () => {
   const units = new TwoUnits();
   book(units, [{ id: 1n, note: 'a' }, { id: 2n }]);
   const again = book(units, [{ id: 1n }, { id: 2n, note: 'b' }, { id: 1n, note: 'a' }]);
@@ -104,7 +104,7 @@ it('tells a retry that has lost or gained a note', () => {
   expect(texts(units)).toEqual([[1n, 'a']]);
 });
 
-it('refuses the flag in a sub-batch without notes, also on the short paths', () => {
+it('refuses the flag in a sub-batch without notes, also on the fast paths', () => {
   const units = new TwoUnits().book(1n).complete();
   const events = [BANK, PAYEE].map((credit) =>
     transferOf({ id: 2n, debit: PAYER, credit, flags: noted }),
@@ -113,7 +113,7 @@ it('refuses the flag in a sub-batch without notes, also on the short paths', () 
   expect(statuses).toEqual([S.reserved_flag, S.reserved_flag]);
 });
 
-it('finds an entry malformed that lacks a note, or has one under older rules', () => {
+it('rejects as malformed an entry that is missing a note, or has one under an older rule version', () => {
   const events = [transferOf({ id: 1n, debit: PAYER, credit: BANK, flags: noted })];
   const subBatch = packCommand({ kind: 'transfers', events, balances: false });
   expect(() => new TwoUnits().of(1).commit(withNotes(subBatch, []))).toThrow('a note is missing');
@@ -142,7 +142,7 @@ it('gives the audit log the hash and the erasure, and nothing of the text', () =
   expect(Buffer.from(records.buffer).includes('private')).toBe(false);
 });
 
-it('tells a changed content from its hash, and reads references of any length', () => {
+it('detects changed content by its hash, and reads references of any length', () => {
   for (const length of [1, 127, 128, 140]) {
     const prefix = length < 128 ? [length] : [length | 0x80, 1];
     const note = packNote(Uint8Array.of(0x0a, ...prefix, ...Buffer.alloc(length, 'r'), 0x12, 0));

@@ -32,9 +32,9 @@ import type { LedgerState } from './state.ts';
 type Time = { readonly lo: number; readonly hi: number };
 
 /**
- * Stores the notes of a `createTransfers` that has just been applied: those of the transfers that
- * are booked, and of those whose crossings have opened. No rule depends on a note, and no chain is
- * open any more, so nothing here is ever undone.
+ * Stores the transfer notes of a `createTransfers` sub-batch that has just been applied, for the
+ * transfers that were booked or went on to another unit. No rule depends on a note and no chain is
+ * open, so this is never rolled back.
  */
 export function storeNotes(
   state: LedgerState,
@@ -63,14 +63,14 @@ export function storeNotes(
   }
 }
 
-/** Stores a note that a restore has found in a backup. It may be erased. */
+/** Stores a transfer note, erased or not, that a restore has read from a backup. */
 export function restoreNote(state: LedgerState, note: Uint32Array): void {
   record(state, state.notes.append(note));
 }
 
 /**
- * The erasure at `at` has ERASURE_WORDS, and then its time unless that is given. The machine does not
- * know whether there is such a note.
+ * Records the erasure of a transfer note, without checking that the note exists. The request at
+ * `at` has ERASURE_WORDS words, followed by its time unless `time` is passed.
  */
 export function eraseNote(
   state: LedgerState,
@@ -87,13 +87,15 @@ export function eraseNote(
 }
 
 /**
- * The open crossing at `row` has ended without a booking. If its note lies here, no transfer will
- * ever lead to it, so nobody could ask for its erasure.
+ * Erases the note of a cross-unit transfer that ended without being booked, if this unit stores it.
+ * No transfer would lead to the note, so nobody could request its erasure. `row` is the offset of
+ * the transfer's OPEN row.
  */
 export function dropNote(state: LedgerState, words: Uint32Array, row: number): void {
   const at = row + OpenRowWord.record;
   if (!isNoted(words, at) || kindOf(words, row) === CrossingKind.account) return;
-  // Under older rules the flag is reserved, and a chain that has it may go round to be refused.
+  // Under older rules `noted` is a reserved flag, and a chain with it may still travel to confirm
+  // its refusal.
   if (state.ruleVersion < RuleVersion.notes) return;
   if (words[row + OpenRowWord.askedBy] !== 0) return;
   const [id, timestamp] = [at + TransferWord.id, at + TransferWord.timestamp];

@@ -13,10 +13,10 @@ import { ticketOf } from './priorities.ts';
 import type { LedgerState } from './state.ts';
 
 /**
- * Opens the next crossing to that unit, which this unit's leader sends until the far unit has
- * answered. The record's timestamp becomes the event's, unless it is imported. `kind` is a
- * CrossingKind, `flags` are bits of OpenFlag, and `clearing` is as in OpenRowWord. Returns the
- * crossing's place in the pool.
+ * Opens a cross-unit transfer (crossing) for the record at `at`, and returns its pool slot. The
+ * leader sends it to `farUnit` until that answers. Its record gets the event's timestamp, unless it
+ * is imported. `kind` is a CrossingKind, `flags` are OpenFlag bits, and `clearing` is the clearing
+ * account's number.
  */
 export function openCrossing(
   state: LedgerState,
@@ -48,8 +48,8 @@ export function openCrossing(
 }
 
 /**
- * Tells whether a new transfer or chain may go to that unit now. Else it has to wait. An
- * expiry never does, and by the first rules nothing did.
+ * Whether a new transfer or chain may go to `farUnit` now, rather than wait because too many are
+ * unfinished. Expiries skip this check, and versions before RuleVersion.common have no limit.
  */
 export function mayOpen({ channels, ruleVersion }: LedgerState, farUnit: number): boolean {
   return ruleVersion < RuleVersion.common || !channels.isFull(farUnit);

@@ -1,11 +1,12 @@
 /**
- * An event that waits for an account's open crossings would wait for ever if new ones kept coming.
- * So the unit's leader gives the account to the request that has waited longest, and newer requests
- * open no crossing on it meanwhile. The leader writes its turns into each entry
- * (server/core/unit/priority-grants.ts), and they end with the entry: the machine keeps none.
+ * Account priorities, which prevent starvation. An event that waits for an account's open
+ * cross-unit transfers would wait for ever if new ones kept coming. So the leader gives the account
+ * to the request that has waited longest, and newer requests open no cross-unit transfer on it
+ * meanwhile. The leader writes the priorities into each entry
+ * (server/core/unit/priority-grants.ts), and they end with that entry.
  *
- * A request's age is its ticket: 16 bits of the time, in steps of 17 ms, at which a unit first saw
- * it. Clocks that differ only change who goes first.
+ * A request's age is its ticket: 16 bits of the time at which a unit first saw it, in steps of 17
+ * ms. Clock skew only changes who goes first.
  */
 
 import type { AccountHandle } from '../handle.ts';
@@ -14,34 +15,58 @@ import type { AccountStore } from './account-store.ts';
 import { type Earmarks, EarmarkWord } from './earmarks.ts';
 import type { EventTime } from './event-time.ts';
 
-/** One step of a ticket is so many ns. */
+/**
+ * Resolution in ns (about 17 ms) of a priority ticket, the 16-bit time that orders waiting
+ * requests.
+ */
 export const TICKET_NS = 1 << 24;
-/** A turn is a ticket. With this bit newer requests may not touch the account at all. */
+/**
+ * A bit added to the ticket in an account priority: newer requests may not touch the account at
+ * all, even within the unit.
+ */
 export const EXCLUSIVE = 1 << 16;
 
-/** No ticket is 0. */
+/**
+ * Returns the priority ticket for a timestamp: a wrapping 16-bit time in steps of 17 ms, never 0.
+ */
 export function ticketAt(timestampLo: number, timestampHi: number): number {
   return ((timestampHi << 8) | (timestampLo >>> 24)) & 0xffff || 1;
 }
 
-/** Returns the ticket of the event in hand. */
+/**
+ * Returns the priority ticket (age) of the current event's request: the one it came with, or one
+ * for the current time.
+ */
 export function ticketOf({ ticket, time }: { ticket: number; time: EventTime }): number {
   return ticket || ticketAt(time.lo, time.hi);
 }
 
-/** Tells by how many steps the first ticket or turn is older. Tickets wrap round in 18 minutes. */
+/**
+ * Returns by how many 17 ms steps the priority ticket `first` is older than `second`, negative if
+ * it is newer. Tickets wrap around every 18 minutes.
+ */
 export function olderBy(first: number, second: number): number {
   return ((second - first) << 16) >> 16;
 }
 
-/** Tells what happened in the last entry. It decides no result. */
+/**
+ * What the last entry revealed about contended accounts, from which the leader grants priorities.
+ * No result depends on it directly.
+ */
 export interface PriorityNews {
-  /** The holders of the turns on these accounts have got through. */
+  /** The accounts on which the request with priority no longer had to wait. */
   readonly served: ReadonlySet<number>;
-  /** On these accounts the oldest request that had to wait asks for this turn. */
+  /**
+   * For each account on which a request had to wait, the priority (ticket) that the oldest such
+   * request asks for.
+   */
   readonly claims: ReadonlyMap<number, number>;
 }
 
+/**
+ * Applies the account priorities that the leader grants for one entry, and collects the claims of
+ * the requests that had to wait.
+ */
 export class AccountPriorities implements PriorityNews {
   readonly served = new Set<number>();
   readonly claims = new Map<number, number>();

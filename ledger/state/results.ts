@@ -16,16 +16,19 @@ import type { LedgerState } from './state.ts';
 
 export interface SubBatchResults {
   readonly kind: number;
-  /** The sub-batch's first result starts at this word. */
+  /** Word offset of the sub-batch's first result. */
   readonly offset: number;
   readonly count: number;
-  /** A result takes RESULT_WORDS, or RESULT_WITH_BALANCES_WORDS if balances were asked for. */
+  /**
+   * Size in words of each result: RESULT_WORDS, or RESULT_WITH_BALANCES_WORDS if balances were
+   * requested.
+   */
   readonly stride: number;
 }
 
 /**
- * Each event has one result, sub-batch by sub-batch. The words are used again: they are good until
- * the next apply.
+ * The packed results of one log entry: one per event, grouped by sub-batch. Valid until the next
+ * `apply`, which reuses the array.
  */
 export interface Results {
   readonly words: Uint32Array;
@@ -35,7 +38,7 @@ export interface Results {
 export class ResultWriter implements Results {
   words = new Uint32Array(1024 * RESULT_WORDS);
   subBatches: SubBatchResults[] = [];
-  /** The sub-batch in hand has so many results so far. */
+  /** Number of results written so far for the current sub-batch. */
   count = 0;
   #begin = 0;
   #end = 0;
@@ -60,7 +63,7 @@ export class ResultWriter implements Results {
     this.count = 0;
   }
 
-  /** Adds the next event's result. */
+  /** Appends the current event's result, from `status` and `state.outcome`. */
   put(state: LedgerState, status: number): void {
     const { outcome } = state;
     const { words } = this;
@@ -92,7 +95,8 @@ export class ResultWriter implements Results {
   }
 
   /**
-   * Takes back what an earlier result of the sub-batch said: it has this status, and nothing else.
+   * Overwrites result number `result` of the current sub-batch with only a status and a timestamp,
+   * when its chain fails.
    */
   fail(result: number, status: number, timestampLo: number, timestampHi: number): void {
     const at = this.#begin + result * this.#stride;
@@ -103,8 +107,9 @@ export class ResultWriter implements Results {
   }
 
   /**
-   * Only a part of a spread account is known here, so its balances are not given. To give them, each
-   * transfer with a fee would have to ask every unit.
+   * Writes the account's balances at `at` and returns true. Writes zeros and returns false for
+   * NO_ACCOUNT and for a spread (sharded) account, whose whole balance would need a request to
+   * every unit.
    */
   #putBalances(state: LedgerState, handle: AccountHandle, at: number): boolean {
     const { accounts, zeroAccount } = state;

@@ -59,7 +59,10 @@ function sealOf(state: LedgerState, open: Uint32Array, epoch: number, after: num
   return seal;
 }
 
-/** Picks the OPEN rows of transfers. New accounts have no money that could be on its way. */
+/**
+ * Returns the OPEN rows of cross-unit transfers, without those of new accounts, which move no
+ * money.
+ */
 function transfersOf(opened: Uint32Array): Uint32Array {
   const rows: Uint32Array[] = [];
   for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {

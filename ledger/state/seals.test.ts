@@ -22,13 +22,13 @@ function book(amount: bigint, id: bigint): Command {
   return { kind: 'transfers', events, balances: false };
 }
 
-/** Makes a message of a unit that is at this epoch. There is nothing in it. */
+/** Returns an empty message from a unit that is at this epoch. */
 function heard(epoch: number): Command {
   return { kind: 'decide', homeUnit: 2, finished: 0n, items: [], balances: false, epoch };
 }
 
-describe('a unit that hears of a later epoch', () => {
-  it('seals once for all epochs that it has missed, and never for one that it has', () => {
+describe('a unit that learns of a later epoch', () => {
+  it('seals once for all epochs that it has missed, and never again for a sealed one', () => {
     const unit = unitWithAccounts();
     unit.apply(heard(2));
     unit.apply(book(5n, 1n));

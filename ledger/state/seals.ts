@@ -13,21 +13,23 @@ import { readU64 } from '../words.ts';
 import type { CrossingRows } from './channels.ts';
 
 /**
- * A seal shows what the unit was at the end of one of its newest epochs. Messages between units
- * carry their sender's epoch, and whoever gets one of a later epoch than its own seals first, then
- * acts. So no unit's seal of an epoch shows what came out of another unit after that one's seal,
- * and all together are one consistent cut. sim/check/trial-balances.ts proves it.
+ * A unit's most recent seals: snapshots of its totals and open cross-unit transfers at numbered
+ * epochs. Together, all units' seals of an epoch form a Chandy-Lamport snapshot. Messages between
+ * units carry the sender's epoch, and a unit seals before it acts on one from a later epoch. So no
+ * seal includes an effect whose cause is missing from another. sim/check/trial-balances.ts checks
+ * this.
  */
 export class Seals {
-  /** The epoch is 0 while nothing was ever sealed. */
+  /** The last epoch that was sealed (snapshotted), or 0 if none was. */
   epoch = 0;
-  /** The oldest seal comes first. */
+  /** The retained seals (packed snapshots), oldest first. */
   #kept: Uint32Array[] = [];
-  /** These seals were made since the last fold. */
+  /** The seals (packed snapshots) made since the last write batch. */
   #fresh: Uint32Array[] = [];
   /**
-   * A seal lists only the crossings that move money, and a backup needs all of them. These are kept
-   * in memory alone, by the epoch of their seal, for a backup asks right after it has sealed.
+   * The complete state of cross-unit transfers at each retained seal, by epoch. A backup needs it,
+   * because a seal lists only those that move money. Kept only in memory, because a backup reads it
+   * right after sealing.
    */
   readonly crossings = new Map<number, CrossingRows>();
 
@@ -40,7 +42,7 @@ export class Seals {
     return bytesOf([...this.#kept, ...crossings]);
   }
 
-  /** Makes this the newest seal. */
+  /** Adds a packed seal (snapshot) as the newest, and advances `epoch` to it. */
   add(seal: Uint32Array): void {
     this.epoch = seal[SealWord.epoch]!;
     this.#fresh.push(seal);
@@ -48,8 +50,8 @@ export class Seals {
   }
 
   /**
-   * Returns the first seal at or after that epoch. It may be yet to come (null), or no longer kept
-   * ('gone').
+   * Returns the seal (snapshot) that serves for `epoch`: the first at or after it. Null if the
+   * epoch is not sealed yet, and 'gone' if its seal is no longer kept.
    */
   find(epoch: number): Uint32Array | 'gone' | null {
     if (epoch > this.epoch) return null;
@@ -57,7 +59,7 @@ export class Seals {
     return seal[SealWord.after]! < epoch ? seal : 'gone';
   }
 
-  /** Returns the SEAL rows for the books. */
+  /** Returns the seals (snapshots) made since the last call, as SEAL rows for a write batch. */
   takeFresh(): Uint32Array {
     const rows = joinRows(this.#fresh.slice(-SEALS_KEPT).map((seal) => cut(seal)));
     this.#fresh = [];
@@ -83,9 +85,13 @@ export class Seals {
   }
 }
 
+/**
+ * A parsed seal: a unit's totals, open cross-unit transfers and unacknowledged bookings at an
+ * epoch.
+ */
 export interface Seal {
   readonly epoch: number;
-  /** This is in ns (SealWord). */
+  /** Time (ns) of the seal. It includes exactly the events with a lower timestamp. */
   readonly timestamp: bigint;
   readonly totals: Uint32Array;
   readonly opened: Uint32Array;
@@ -106,8 +112,8 @@ export function readSeal(words: Uint32Array): Seal {
 }
 
 /**
- * Returns the SEAL rows that the books keep, of those that they have and those that come, ascending
- * by epoch.
+ * Appends the SEAL rows `added` to `before`, and returns the rows of only the newest SEALS_KEPT
+ * seals (epoch snapshots).
  */
 export function newestSeals(before: Uint32Array, added: Uint32Array): Uint32Array {
   if (added.length === 0) return before;

@@ -3,14 +3,14 @@ import { clearWords } from '../words.ts';
 
 const CAPACITY_MIN = 16;
 /**
- * This many sequences fit between the oldest open one and the newest. More would mean that a unit
- * has been away for hours.
+ * Maximum number of sequences from the oldest in a window to the newest. More would mean that
+ * another unit has been unreachable for hours.
  */
 const CAPACITY_MAX = 1 << 26;
 
 /**
- * Each sequence of a moving window has a row of words, whose first word is zero where there is
- * none. The rows are in a ring, because sequences come and go almost in order.
+ * A sliding window that maps sequence numbers to fixed-size rows of words. It is a ring buffer,
+ * because sequences come and go almost in order. A row whose first word is 0 is absent.
  */
 export class SequenceWindow {
   readonly #rowWords: number;
@@ -26,12 +26,12 @@ export class SequenceWindow {
     this.#end = first;
   }
 
-  /** All sequences below this one are gone. */
+  /** The lowest sequence that may still have a row. */
   get first(): number {
     return this.#first;
   }
 
-  /** No sequence from here on was ever set. */
+  /** One more than the highest sequence that the window has reached. */
   get end(): number {
     return this.#end;
   }
@@ -51,14 +51,20 @@ export class SequenceWindow {
     return this.#words[at] === 0 ? -1 : at;
   }
 
-  /** Adds a row for the sequence and returns its offset. Its first word must be set at once. */
+  /**
+   * Adds a row for the sequence, and returns its offset in `words`. The caller must set its first
+   * word to nonzero at once.
+   */
   add(sequence: number): number {
     invariant(sequence >= this.#first, 'a sequence is behind its window');
     this.reach(sequence);
     return (sequence & this.#mask) * this.#rowWords;
   }
 
-  /** Sequences up to this one have been: those without a row are gone. */
+  /**
+   * Extends the window to include `sequence`, without adding a row. Sequences without a row count
+   * as removed.
+   */
   reach(sequence: number): void {
     while (sequence - this.#first > this.#mask) this.#grow();
     if (sequence >= this.#end) this.#end = sequence + 1;

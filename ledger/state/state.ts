@@ -1,24 +1,6 @@
 /**
- * `LedgerState` is the memory of one unit's machine. This folder has its data structures, and the
- * rules that change them are functions in transfers/, accounts/ and crossings/. Accounts, timeouts
- * and open crossings lie in pages of words rather than in objects, so the garbage collector has
- * little to walk and growth copies no rows. Apply uses the scratch fields of the state again for
- * each event, so nothing may keep them.
- *
- * All accounts stay in memory (account-store.ts), and are named by handles that count up in the
- * order of creation. Transfers stay only for a while (ids/). Beside them are the sums by ledger and
- * code (totals.ts), the deadlines of pending transfers (timeouts.ts), the open crossings and
- * decisions for each other unit (channels.ts), the money that these have earmarked (earmarks.ts),
- * and the newest seals, which are the unit's parts of consistent cuts over all units (seals.ts).
- *
- * Whoever changes a balance owes the state four things: the account is saved first if a chain is
- * open, so that the chain can be undone (chain.ts); its total changes with it; the digest takes in
- * the new value; and the account is marked as changed, or the books never learn of it. The
- * functions of transfers/posting.ts do all but the first.
- *
- * All that decides a result must come back after a restart. It either goes to the books with each
- * fold, or is derived on loading, as the totals and earmarks are (books/load.ts). Hash seeds and
- * the places of rows may differ between replicas, and must never decide a result.
+ * The in-memory state of one unit. README.md lists its parts, and the duties of code that changes
+ * it.
  */
 
 import { Comparison } from '../comparison.ts';
@@ -49,23 +31,30 @@ import { Timeouts } from './timeouts.ts';
 export interface MachineOptions {
   readonly unit: number;
   /**
-   * This many transfer rows and burnt ids stay in memory after the books have them. More means
-   * fewer look-ups.
+   * Number of transfer rows and failed ids that stay cached in memory after they are written back.
+   * More means fewer look-ups on disk.
    */
   readonly residentTransfersMax: number;
-  /** The filter is for ids that come in no order of time. */
+  /**
+   * Options of the Bloom filter that saves look-ups on disk when transfer ids don't ascend with
+   * time.
+   */
   readonly idFilter: IdFilterOptions;
-  /** Id hashes have a seed, so that no client can choose ids that collide. It decides no result. */
+  /**
+   * Seed of the id hash tables, so that no client can choose colliding ids. It affects no result.
+   */
   readonly hashSeed: number;
 }
 
-/** Slots have no owner before the unit is initialised; no unit has this number. */
+/** The owner of every hash slot before the unit is initialised. No unit has this number. */
 export const NO_OWNER = -1;
 
-/** All steps of apply read and write this state. */
+/**
+ * The in-memory state of one unit's state machine, plus scratch space for the event being applied.
+ */
 export class LedgerState {
   readonly unit: number;
-  /** Each slot has an owner; null: the unit is not initialised. */
+  /** The owning unit of each hash slot, or null before the unit is initialised. */
   slots: Uint16Array | null = null;
   readonly accounts: AccountStore;
   readonly blocks: Blocks;
@@ -73,77 +62,108 @@ export class LedgerState {
   readonly earmarks: Earmarks;
   readonly ids: KnownIds;
   /**
-   * These pending transfers are resolved, but not all units know it: the far unit may not have
-   * followed yet, or an open chain is to resolve them. Who asks to resolve one has to wait, or
-   * would be told what the credit account doesn't show, or what may still come to nothing.
+   * The ids of pending transfers whose post, void or expiry is still open across units. Other posts
+   * and voids of them must wait, or they would report a result that the credit account doesn't show
+   * yet, or that may still fail.
    */
   readonly resolving: OpenById;
   /**
-   * An open chain is to create these accounts here. Who asks for one of them has to wait, for the
-   * chain may still fail.
+   * The ids of accounts that an undecided multi-unit chain will create here. Events that name one
+   * must wait, because the chain may still fail.
    */
   readonly comingAccounts: OpenById;
   readonly timeouts: Timeouts;
-  /** These rows for the books came since the last fold. */
+  /** HISTORY rows (snapshots of an account's balances) since the last write batch. */
   readonly history = new WordBuffer();
+  /** PENDING rows (state changes of pending transfers) since the last write batch. */
   readonly pendings = new WordBuffer();
+  /** Packed transfer notes and erasures since the last write batch. */
   readonly notes = new WordBuffer();
-  /** These rows stay until the books have them. */
+  /**
+   * The amounts that clients requested where a different amount was booked, kept until they are
+   * written back.
+   */
   readonly requested = new RowRing(REQUESTED_ROW_WORDS);
-  /** The newest row of any leg has this timestamp, in signed integers. */
+  /**
+   * Low word of the newest transfer row's timestamp. Both words are held as signed 32-bit integers.
+   */
   lastRowLo = 0;
   lastRowHi = 0;
   digest = new Digest();
-  /** The last entry was applied by these rules. */
+  /** The RuleVersion of the last applied entry. */
   ruleVersion: number = RuleVersion.first;
   readonly comparison = new Comparison();
   readonly seals = new Seals();
   readonly events = new EventRows();
-  /** The audit log's key has this generation, which counts up from 0. */
+  /** Generation of the audit log's signing key, counting from 0. */
   keyGeneration = 0;
-  /** The entry that is being applied has this index. */
+  /** Log index of the entry being applied. */
   index = 0;
-  /** See `Machine.untracedIndex`. */
+  /**
+   * Index of the last entry since loading that depends on another unit in a way that the channels'
+   * sequence numbers don't show, or 0. See `Machine.untracedIndex`.
+   */
   untracedIndex = 0;
 
-  // The fields from here on belong to the batch and the event that are being applied.
+  // The fields from here on describe the sub-batch and the event being applied.
 
   readonly time = new EventTime();
   readonly outcome = new Outcome();
   readonly chain = new Chain();
-  /** The batch's own timestamp is that of its first event. */
+  /** Timestamp of the current sub-batch's first event. Imported timestamps must be older. */
   readonly batchTime = new EventTime();
   isImport = false;
-  /** The accounts to be created are parts of spread ones (SubBatchFlag.parts). */
+  /**
+   * Whether the current sub-batch creates this unit's parts of existing spread (sharded) accounts.
+   */
   isParts = false;
-  /** New accounts are refused (SubBatchFlag.memoryFull). */
+  /**
+   * Whether the current sub-batch must refuse new accounts, because a server of the unit is short
+   * of memory.
+   */
   isMemoryFull = false;
-  /** An imported transfer has this row timestamp (rowTime). */
+  /** Scratch for the row timestamp of an imported transfer, which `rowTime` computes. */
   readonly importTime = new EventTime();
   wantsBalances = false;
-  /** This is TransferFlag.noted if the batch has notes, and else 0. */
+  /** TransferFlag.noted if the current sub-batch carries transfer notes, and otherwise 0. */
   notedFlag = 0;
   readonly lookAhead = new LookAhead();
-  /** These are the event's hints (HintWord), or 0. */
+  /**
+   * The priority ticket of the current event's request: a 16-bit time at which a unit first saw it.
+   * 0: the request is new.
+   */
   ticket = 0;
+  /**
+   * Bounds on what earlier, unfinished events of the request may do to the current event's two
+   * accounts (earlier.ts). 0: there are none.
+   */
   earlier = 0;
-  /** If the event passes it is not booked at once, but earmarked until another unit has decided. */
+  /**
+   * Whether the current event, if it passes, is only earmarked (reserved) until another unit
+   * decides, instead of booked at once.
+   */
   prepares = false;
   readonly deferred = new Deferred();
   readonly priorities = new AccountPriorities();
 
-  // The fields from here on are scratch.
+  // The fields from here on are scratch space, which any event may overwrite.
 
   readonly deadline = new Deadline();
-  /** This amount is booked, where it isn't the event's own. */
+  /** The amount (u128) to book, when it may differ from the one in the event's record. */
   readonly amount = new Uint32Array(4);
-  /** A balancing transfer has asked for this amount. */
+  /** The amount (u128) that the client requested for the current balancing transfer. */
   readonly asked = new Uint32Array(4);
-  /** This record is booked, where it isn't the event's own. */
+  /**
+   * A working copy of the current event's record, for when the booked record differs from the one
+   * sent.
+   */
   readonly stored = new Uint32Array(RECORD_WORDS);
-  /** The id of a clearing account is written here. */
+  /** Scratch record for looking up or creating a clearing account. */
   readonly clearingRecord = new Uint32Array(ACCOUNT_ROW_WORDS);
-  /** This stands in for a clearing account that does not exist yet, and is never written. */
+  /**
+   * An all-zero account row, used in place of an account that does not exist yet or must not be
+   * shown. Read-only.
+   */
   readonly zeroAccount = new Uint32Array(ACCOUNT_ROW_WORDS);
 
   constructor({ unit, hashSeed, residentTransfersMax, idFilter }: MachineOptions) {
@@ -161,7 +181,7 @@ export class LedgerState {
     return this.ruleVersion >= RuleVersion.serializable;
   }
 
-  /** Returns the unit that owns the slot of an account id. */
+  /** Returns the unit that owns the account id at `at`, or NO_OWNER before initialisation. */
   ownerOf(words: Uint32Array, at: number): number {
     return this.slots === null ? NO_OWNER : this.slots[slotOf(words, at)]!;
   }

@@ -7,16 +7,16 @@ const PAGE_SHIFT = 10;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ROWS - 1;
 /**
- * A row has the timestamp and two zero words, which are its key, then the deadline, the position in
- * the heap, and a spare word.
+ * Size in words of a timer: the pending transfer's row timestamp and 2 zero words (its key), the
+ * deadline (u64), its position in the heap, and a spare word.
  */
 const ROW_WORDS = 8;
 const RowWord = { timestamp: 0, deadline: 4, position: 6 } as const;
 
 /**
- * Pending transfers that are to expire are in a heap, by deadline and timestamp, and in an index,
- * so that one that is resolved leaves at once and the next deadline is always a real one. They lie
- * in pages, so that growth copies nothing.
+ * The expiry timers of pending transfers: a binary min-heap by deadline and timestamp, plus a hash
+ * index, so that a resolved transfer's timer is removed at once. Stored in pages, so that growth
+ * copies nothing.
  */
 export class Timeouts {
   readonly #index: IdIndex;
@@ -24,7 +24,10 @@ export class Timeouts {
   readonly #heapPages: Uint32Array[] = [];
   readonly #free = new WordBuffer();
   readonly #key = new Uint32Array(4);
-  /** These are paused until an earmark leaves the account of that handle. */
+  /**
+   * Timers that are paused until a cross-unit transfer on an account finishes, by that account's
+   * handle.
+   */
   readonly #held = new Map<number, Parameters<Timeouts['add']>[]>();
   #used = 0;
   #count = 0;
@@ -42,14 +45,17 @@ export class Timeouts {
     return this.#index.bytes + pageWords * Uint32Array.BYTES_PER_ELEMENT;
   }
 
-  /** The next deadline is in ns; null: nothing is to expire. */
+  /** The earliest deadline (ns), or null if no timer is running. */
   get nextDeadline(): bigint | null {
     if (this.#count === 0) return null;
     const place = this.#at(0);
     return readU64(this.#pageOf(place), this.#offsetOf(place) + RowWord.deadline);
   }
 
-  /** Adds a pending transfer by its row timestamp. Both u64 come as low and high word. */
+  /**
+   * Starts the timer of the pending transfer with this row timestamp. Both times (ns) are passed as
+   * low and high word.
+   */
   add(timestampLo: number, timestampHi: number, deadlineLo: number, deadlineHi: number): void {
     const place = this.#takePlace();
     const page = this.#pageOf(place);
@@ -66,7 +72,7 @@ export class Timeouts {
     this.#rise(this.#count - 1, place);
   }
 
-  /** The pending transfer is resolved. */
+  /** Removes the timer of the pending transfer with this row timestamp, which must have one. */
   remove(timestampLo: number, timestampHi: number): void {
     const slot = this.#slotOf(timestampLo, timestampHi);
     invariant(slot !== NONE, 'a pending transfer with a timeout is not known as such');
@@ -77,26 +83,32 @@ export class Timeouts {
     this.#count -= 1;
     if (position === this.#count) return;
     const last = this.#at(this.#count);
-    // The last row may belong on either side of the hole.
+    // The last timer fills the hole, and may belong above or below it.
     this.#rise(position, last);
     if (this.#at(position) === last) this.#sink(position, last);
   }
 
   /**
-   * The pending transfer does not expire until an open crossing is decided. After a restart it may
-   * be paused once more.
+   * Stops a pending transfer's timer, if it is running, while an open cross-unit transfer holds up
+   * its expiry. A restart brings the timer back, so it may be paused again.
    */
   pause(timestampLo: number, timestampHi: number): void {
     if (this.#slotOf(timestampLo, timestampHi) !== NONE) this.remove(timestampLo, timestampHi);
   }
 
-  /** The crossing that paused the pending transfer is decided. Words are as for `add`. */
+  /**
+   * Restarts a pending transfer's timer, unless it is running. Both times (ns) are passed as low
+   * and high word.
+   */
   resume(timestampLo: number, timestampHi: number, deadlineLo: number, deadlineHi: number): void {
     if (this.#slotOf(timestampLo, timestampHi) !== NONE) return;
     this.add(timestampLo, timestampHi, deadlineLo, deadlineHi);
   }
 
-  /** Pauses the pending transfer, whose words are as for `add`, until `resumeOn` of that account. */
+  /**
+   * Stops a pending transfer's timer until `resumeOn` is called for `account`. `row` has the
+   * arguments of `add`.
+   */
   pauseOn(account: number, ...row: Parameters<Timeouts['add']>): void {
     this.pause(row[0], row[1]);
     const held = this.#held.get(account);
@@ -111,12 +123,12 @@ export class Timeouts {
   }
 
   /**
-   * Returns items of an expire sub-batch: what is due at that time, at most `max`, by deadline and
-   * timestamp.
+   * Returns the items for an `expire` sub-batch: up to `max` pending transfers that are due at the
+   * given time, by deadline and timestamp. Their timers keep running.
    */
   due(nowLo: number, nowHi: number, max: number): Uint32Array {
     const items = new WordBuffer();
-    // These are positions in the heap whose parents are all taken: the next due one is among them.
+    // Heap positions whose ancestors are all taken. The next timer in order is among them.
     const candidates: number[] = this.#count > 0 ? [0] : [];
     while (items.length < max * EXPIRE_ITEM_WORDS && candidates.length > 0) {
       const position = this.#takeFirst(candidates);
@@ -157,7 +169,7 @@ export class Timeouts {
     return position!;
   }
 
-  /** Puts the place at this position or further up. */
+  /** Sifts `timer` up from heap position `from`. */
   #rise(from: number, place: number): void {
     let position = from;
     while (position > 0) {
@@ -170,7 +182,7 @@ export class Timeouts {
     this.#put(position, place);
   }
 
-  /** Puts the place at this position or further down. */
+  /** Sifts `timer` down from heap position `from`. */
   #sink(from: number, place: number): void {
     let position = from;
     for (;;) {

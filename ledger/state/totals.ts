@@ -2,27 +2,26 @@ import { codeOf, highHalf, ledgerOf, packHalves } from '../fields.ts';
 import { AccountWord, TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import { addToSum, isHighHalfMax, takeFromSum } from '../u128.ts';
 
-/**
- * An account in memory has four balance columns, from debits pending on, and each goes into a sum.
- */
+/** Number of balances of an account: debits and credits, each pending and posted. */
 const COLUMNS = 4;
 const COLUMN_WORDS = 4;
 const SUM_WORDS = 5;
 
 /**
- * Running sums over all accounts let a trial balance look at none. They are TOTAL rows: every
- * account knows where its row starts, and whoever changes a balance changes the sum too.
+ * Running sums of all accounts' balances by ledger and code, so that a trial balance need not scan
+ * the accounts. Each account stores the offset of its TOTAL row, and every change of a balance must
+ * update that row too.
  */
 export class Totals {
-  /** There is space after the rows for more. Adding a row may replace the array. */
+  /** The TOTAL rows, followed by spare capacity. Adding a row may replace the array. */
   words = new Uint32Array(16 * TOTAL_ROW_WORDS);
   #length = 0;
-  /** This tells where rows start, by ledger, then by code and unit. */
+  /** The offset of each row in `words`, by ledger and then by its `codeAndUnit` word. */
   readonly #byLedger = new Map<number, Map<number, number>>();
 
   /**
-   * Counts one more account, as of this record, with balances of zero. Returns where its row
-   * starts.
+   * Counts the new account at `at` in the total for its ledger and code, and returns the offset of
+   * that total's row. Adds no balances.
    */
   join(record: Uint32Array, at: number): number {
     const ledger = ledgerOf(record, at);
@@ -49,12 +48,12 @@ export class Totals {
     return row;
   }
 
-  /** An account that joined goes again, with balances of zero. */
+  /** Removes an account, whose balances must be 0, from the count of the total at `row`. */
   leave(row: number): void {
     this.words[row + TotalRowWord.accounts]! -= 1;
   }
 
-  /** Adds all four balances that lie from `at` on, or takes them out of the sums. */
+  /** Adds an account's 4 balances, which start at `at`, to the total at `row`. */
   addBalances(row: number, balances: Uint32Array, at: number): void {
     const sum = row + TotalRowWord.debitsPending;
     for (let i = 0; i < COLUMNS; i += 1) {
@@ -70,8 +69,8 @@ export class Totals {
   }
 
   /**
-   * Copies the rows that have an account, ascending by ledger, unit and code. The order in which
-   * they came is forgotten.
+   * Returns a copy of the TOTAL rows that have accounts, sorted by ledger, unit and code, so that
+   * it is equal on all replicas.
    */
   copy(): Uint32Array {
     const rows: Uint32Array[] = [];

@@ -19,16 +19,15 @@ import { copyRecord } from '../words.ts';
 
 const S = TransferStatus;
 
-/** No rule failed. No public status is 0. */
+/** The status of a check in which no rule failed. No status that clients see is 0. */
 export const OK = 0;
 
 const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
 
 /**
- * Tells whether the amount would overflow a column, or pending and posted together. The accounts
- * lie at `debit` and `credit` of their pages. A crossing is tested as the plain transfer that it is
- * to its client: pending and posted together leave enough for its reservation and for its
- * completion too.
+ * Returns the refusal if the transfer at `at` would overflow a balance, or an account's pending and
+ * posted balances together. Otherwise OK. `debit` and `credit` are the accounts' offsets in their
+ * pages. The combined check also leaves space for both steps of a cross-unit transfer.
  */
 export function overflowStatus(
   debitPage: Uint32Array,
@@ -70,7 +69,11 @@ export function overflowStatus(
   return OK;
 }
 
-/** An account may be past its limit (PAST_LIMIT). A transfer of 0 passes then too. */
+/**
+ * Returns `exceeds_credits` if debiting the amount breaks the account's limit, or else OK. An
+ * amount of 0 always passes, even if an overdraft or a frozen amount has taken the account past its
+ * limit.
+ */
 export function debitLimitStatus(
   page: Uint32Array,
   row: number,
@@ -103,7 +106,10 @@ export function creditLimitStatus(
   return exceeds ? S.exceeds_debits : OK;
 }
 
-/** A closed account takes nothing but voids, expiries and blocks. */
+/**
+ * Returns the refusal if either account is closed, or else OK. Voids, expiries and blocks (freezes)
+ * skip this check.
+ */
 export function closedStatus(
   debitPage: Uint32Array,
   debit: number,
@@ -116,14 +122,16 @@ export function closedStatus(
 }
 
 /**
- * Lowers the amount to what the debit account may still be debited without exceeding its credits.
+ * Caps `amount` at the account's debit headroom: its posted credits minus its pending and posted
+ * debits.
  */
 export function balanceDebit(amount: Uint32Array, page: Uint32Array, row: number): void {
   limitToRest(amount, page, row + creditsPosted, row + debitsPosted, row + debitsPending);
 }
 
 /**
- * Lowers the amount to what the credit account may still be credited without exceeding its debits.
+ * Caps `amount` at the account's credit headroom: its posted debits minus its pending and posted
+ * credits.
  */
 export function balanceCredit(amount: Uint32Array, page: Uint32Array, row: number): void {
   limitToRest(amount, page, row + debitsPosted, row + creditsPosted, row + creditsPending);
@@ -153,7 +161,10 @@ export function limitToBalance(
   copy(amount, 0, stored, TransferWord.amount);
 }
 
-/** A transient failure burns the id, so that a retry can't succeed by surprise. */
+/**
+ * Records the transfer's id as failed if `status` is a transient refusal, so that a retry can't
+ * succeed unexpectedly.
+ */
 export function markFailedIfTransient(
   state: LedgerState,
   status: number,

@@ -14,12 +14,14 @@ const S = TransferStatus;
 const { debitsBlocked, creditsBlocked } = AccountFlag;
 
 /**
- * Tests whether closed and blocked accounts admit a new transfer. `amount` is where its amount stands.
+ * Checks the new transfer at `at` against closed and blocked (frozen) accounts. Returns a refusal
+ * or OK.
  *
- * A block stops money, so a transfer of 0 passes, and with it every further block. One that balances
- * does not, whatever it would book. A blocked account can't be closed. A closed one can be blocked,
- * because a void may open it again, unless it was closed from the start. Without a limit
- * nothing would keep debits away from a blocked amount.
+ * - A block stops only money, so a transfer of 0 passes, and so does a further block. A balancing
+ *   transfer never passes, whatever it would book.
+ * - A blocked account can't be closed.
+ * - A closed account can be blocked, because a void may reopen it, unless it was created closed.
+ * - Freezing an amount needs a debit limit, because only the limit keeps debits away from it.
  */
 export function admissionStatus(
   debitPage: Uint32Array,
@@ -44,7 +46,7 @@ export function admissionStatus(
   return accountHas(creditPage, credit, stopsCredit) ? S.credit_account_blocked : OK;
 }
 
-/** The row booked last is a block, and begins to stand. */
+/** Puts into force the account block (freeze) in the transfer row that was booked last. */
 export function setBlock(state: LedgerState): void {
   const { blocks, chain } = state;
   const { rows } = state.ids;
@@ -52,7 +54,7 @@ export function setBlock(state: LedgerState): void {
   mixFlags(state, blocks.change(rows.wordsOf(serial), rows.offsetOf(serial), 1, chain.open));
 }
 
-/** The block of the row at `at` is voided or has expired. */
+/** Ends the account block (freeze) in the transfer row at `at`, which was voided or has expired. */
 export function liftBlock(state: LedgerState, rows: Uint32Array, at: number): void {
   mixFlags(state, state.blocks.change(rows, at, -1, state.chain.open));
 }

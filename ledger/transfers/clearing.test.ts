@@ -63,7 +63,7 @@ class Payments {
 }
 
 describe('clearing accounts', () => {
-  it('are never full for others, whatever amount has gone between the two units', () => {
+  it('never fill up for other customers, whatever amount has moved between the two units', () => {
     const payments = new Payments();
     expect(payments.pay(1, 2, { amount: MAX - 155n })).toBe(S.exists);
     payments.expectOpen();
@@ -74,7 +74,7 @@ describe('clearing accounts', () => {
     expect(moved.map(({ creditsPosted }) => creditsPosted)).toEqual([MAX - 148n, 0n]);
   });
 
-  it('can’t be used up: what is refused in the end are amounts of the size that has filled them', () => {
+  it('can’t be used up: only amounts as large as those that filled them are refused in the end', () => {
     const payments = new Payments();
     for (let i = 0; i < 64; i += 1) expect(payments.pay(1, 2, { amount: MAX })).toBe(S.exists);
     // The unit says so once the other one has confirmed that it has no earlier reason.
@@ -90,7 +90,7 @@ describe('clearing accounts', () => {
     payments.expectOpen();
   });
 
-  it('that older rules have filled are no hindrance any more', () => {
+  it('that filled up under older rule versions do not hold up new transfers', () => {
     const unit = new Units(5, RuleVersion.common).of(1);
     const [payer, customer, payee] = [accountIn(1, 0), accountIn(1, 1), accountIn(2, 0)];
     const events = [payer, customer].map((id) => accountOf({ id }));

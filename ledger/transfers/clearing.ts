@@ -8,20 +8,27 @@ import { noteAccount } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { sum3Overflows } from '../u128.ts';
 
-// A clearing account stands for the accounts of another unit, in one ledger. No client names one,
-// and all who pay between the two units need it: so nobody's amount may fill it for the others.
-// Where an amount does not fit the next account begins, and its number, from 0, stays with the
-// crossing to its end: what was reserved there can always be posted there. No amount may use up the
-// numbers either. The first 64 are for all. Each further one takes amounts half as large as the one
-// before: so amounts below 2^k are refused only after 2^(128-k) of them, and those below 2^64
-// never.
+// Clearing accounts. Each represents the accounts of another unit in one ledger, and takes the
+// other side of cross-unit transfers. No client can name one.
+//
+// All payments between the two units share it, so one huge amount must not fill it for everybody.
+// When an amount would overflow it, the next clearing account is opened. A transfer keeps its
+// clearing account's number (from 0) to its end, so what was reserved there can always be posted
+// there.
+//
+// Huge amounts must not use up the numbers either. The first 64 accounts take any amount, and each
+// further one takes amounts half as large as the one before. So amounts below 2^k are refused only
+// after 2^(128-k) of them, and amounts below 2^64 never.
 
-/** Clearing accounts need a code; clients never see one in a transfer. */
+/** The account code of all clearing accounts, because every account needs a nonzero code. */
 const CLEARING_CODE = 1;
-/** Clearing accounts up to this number take every amount. */
+/** The highest number of a clearing account that takes amounts of any size. */
 const LAST_FOR_ALL = 63;
 
-/** Returns the clearing account, or NO_ACCOUNT while no entry has needed it. */
+/**
+ * Returns clearing account number `clearing` for this ledger and other unit, or NO_ACCOUNT if it
+ * does not exist yet.
+ */
 export function findClearing(
   state: LedgerState,
   ledger: number,
@@ -33,7 +40,10 @@ export function findClearing(
   return state.accounts.find(state.clearingRecord, AccountWord.id);
 }
 
-/** Returns the clearing account, which the event in hand creates if it is the first to need it. */
+/**
+ * Returns clearing account number `clearing` for this ledger and other unit, and creates it if it
+ * does not exist.
+ */
 export function needClearing(
   state: LedgerState,
   ledger: number,
@@ -51,9 +61,10 @@ export function needClearing(
 }
 
 /**
- * Returns the clearing account that a new leg is to be on: the newest, or NO_ACCOUNT if the amount
- * does not fit there on that side, so that `needChosen` begins the next one. The rules refuse what
- * does not fit on the last one that takes such amounts.
+ * Chooses the clearing account for a new cross-unit transfer: the newest one, or NO_ACCOUNT if
+ * there is none or the amount would overflow its `side`. `needChosen` then creates the next. If no
+ * later number may take this amount, returns the last that may, even if the amount will be refused
+ * there.
  */
 export function chooseClearing(
   state: LedgerState,
@@ -72,7 +83,10 @@ export function chooseClearing(
   return fits(state, handle, side, words, amount) ? handle : NO_ACCOUNT;
 }
 
-/** Returns what `chooseClearing` has found, and creates an account if it found none. */
+/**
+ * Returns `chosen`, the result of `chooseClearing`, or creates the next clearing account if that is
+ * NO_ACCOUNT.
+ */
 export function needChosen(
   state: LedgerState,
   chosen: AccountHandle,
@@ -85,17 +99,20 @@ export function needChosen(
   return needClearing(state, ledger, otherUnit, next);
 }
 
-/** Tells the number of the clearing account, from 0. */
+/** Returns a clearing account's number (from 0) among those for its ledger and other unit. */
 export function clearingAt({ accounts }: LedgerState, handle: AccountHandle): number {
   return lowHalf(accounts.wordOf(handle, HotWord.id)) - 1;
 }
 
-/** The first clearing account of its ledger and other unit has no successor. */
+/** Whether `first` is the only clearing account for its ledger and other unit. */
 export function isOnlyClearing(state: LedgerState, first: AccountHandle): boolean {
   return countFrom(state, first) === 1;
 }
 
-/** Counts the clearing accounts of the first one's ledger and other unit: they are in one total. */
+/**
+ * Returns the number of clearing accounts with the same ledger and other unit as `first`. They
+ * share one running total, which counts them.
+ */
 function countFrom({ accounts }: LedgerState, first: AccountHandle): number {
   const total = accounts.wordOf(first, HotWord.total);
   return accounts.totals.words[total + TotalRowWord.accounts]!;
@@ -117,7 +134,10 @@ function fits(
   return !sum3Overflows(page, pending, posted, words, amount);
 }
 
-/** The more leading zeros the amount has the more accounts take it. */
+/**
+ * Returns the highest clearing account number that may take the amount: 63, plus 1 for each of its
+ * leading zero bits, up to 127.
+ */
 function lastFor(words: Uint32Array, amount: number): number {
   const high = words[amount + 3]!;
   const zeros = high === 0 ? 32 + Math.clz32(words[amount + 2]!) : Math.clz32(high);

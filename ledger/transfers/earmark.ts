@@ -15,8 +15,9 @@ const W = TransferWord;
 const E = EarmarkWord;
 
 /**
- * The crossing at `place` has been opened, or was open before a restart. It claims its id, and the
- * pending transfer that it resolves, and earmarks what it may do to this unit's accounts.
+ * Takes the locks of the open cross-unit transfer at `slot`, when it opens or is reloaded: its id,
+ * the pending transfer that it resolves, and earmarks (escrow reservations) on this unit's
+ * accounts.
  */
 export function earmark(state: LedgerState, place: OpenPlace): void {
   const words = state.channels.pool.pageOf(place);
@@ -26,7 +27,7 @@ export function earmark(state: LedgerState, place: OpenPlace): void {
   const hasMoney = !hasAny(openFlags, OpenFlag.noMoney);
   const hasDebit = hasMoney && state.debitUnitOf(words, record) === state.unit;
   const hasCredit = hasMoney && state.creditUnitOf(words, record) === state.unit;
-  // What is going to be booked on a clearing account must still fit there.
+  // Earmark the clearing account too, so that the amount still fits there when it is booked.
   const clears =
     (hasDebit || hasCredit) &&
     !isResolution(words, row) &&
@@ -37,7 +38,10 @@ export function earmark(state: LedgerState, place: OpenPlace): void {
   earmarkOn(state, place, debit, credit);
 }
 
-/** Does what `earmark` does, for a caller that has the accounts of both sides at hand. */
+/**
+ * Takes the id lock and the earmarks (escrow reservations) of the open cross-unit transfer at
+ * `slot`, for a caller that has already found both accounts.
+ */
 export function earmarkOn(
   state: LedgerState,
   place: OpenPlace,
@@ -48,14 +52,18 @@ export function earmarkOn(
   change(state, place, 1);
 }
 
-/** The crossing is decided, and claims nothing any more. */
+/**
+ * Releases the id locks and earmarks (escrow reservations) of the decided cross-unit transfer at
+ * `slot`.
+ */
 export function removeEarmark(state: LedgerState, place: OpenPlace): void {
   change(state, place, -1);
 }
 
 /**
- * Returns the account of one side of the transfer record, or the clearing account of that number if
- * the side is another unit's. NO_ACCOUNT: it does not exist.
+ * Returns the local account for one side of the transfer at `at`, or NO_ACCOUNT if it does not
+ * exist. For a side in another unit it returns clearing account number `clearing`, which it creates
+ * if needed.
  */
 export function accountOfSide(
   state: LedgerState,
@@ -110,6 +118,10 @@ function isResolution(words: Uint32Array, row: number): boolean {
   return kindOf(words, row) === CrossingKind.expiry || resolves(words, row + OpenRowWord.record);
 }
 
+/**
+ * Adds (`sign` 1) or removes (-1) the earmarks of the open crossing at `row` on one of its
+ * accounts.
+ */
 function changeSide(
   state: LedgerState,
   words: Uint32Array,
@@ -130,7 +142,7 @@ function changeSide(
   counts[at + E.sides]! += sign;
   if (hasAny(flags, side.blocking)) counts[at + E.closers]! += sign;
   if (kind === CrossingKind.transfer || (kind === CrossingKind.chain && resolves(words, record))) {
-    // The amount is pending already, and may be posted or given back.
+    // The amount is pending already, and may be posted or released.
     const pending = kind === CrossingKind.transfer ? amount : row + OpenRowWord.released;
     earmarks.move(at + E.raisesDebitRoom, sign, words, pending);
     earmarks.move(at + E.raisesCreditRoom, sign, words, pending);

@@ -1,3 +1,7 @@
+// The rules that make creation idempotent. An event whose id exists changes nothing: it gets
+// `exists` if it matches the stored record, and otherwise a status that names the first differing
+// field.
+
 import { BLOCKED } from '../block.ts';
 import {
   codeOf,
@@ -25,8 +29,9 @@ const S = TransferStatus;
 const CHANGING_FLAGS = AccountFlag.closed | BLOCKED;
 
 /**
- * Compares an event with the stored record of its id; the first difference names the status. Posts
- * and voids have `existingResolutionStatus`.
+ * Compares a transfer with the stored one that has its id, which makes retries idempotent. Returns
+ * `exists`, or the status for the first field that differs. Posts and voids use
+ * `existingResolutionStatus`.
  */
 export function existingTransferStatus(
   event: Uint32Array,
@@ -54,7 +59,8 @@ export function existingTransferStatus(
 }
 
 /**
- * Compares flags, pending_id and timeout, which all kinds of transfers compare alike, and first.
+ * Compares the flags, pending id and timeout of a transfer with the stored one that has its id.
+ * Returns `exists` if they match. These fields are compared first, for every kind of transfer.
  */
 export function existingHeadStatus(
   event: Uint32Array,
@@ -63,7 +69,7 @@ export function existingHeadStatus(
   s: number,
 ): number {
   const flags = flagsOf(event, e) ^ flagsOf(stored, s);
-  // If both have a note, the gateway compares the two.
+  // If both have a note, the gateway compares the notes.
   if (flags === TransferFlag.noted) return S.exists_with_different_note;
   if (flags !== 0) return S.exists_with_different_flags;
   if (!equal(event, e + W.pendingId, stored, s + W.pendingId)) {
@@ -73,8 +79,9 @@ export function existingHeadStatus(
 }
 
 /**
- * Compares the other fields of a post or a void, which leaves out what it takes from its pending
- * transfer: a field that is 0 compares as the pending transfer's.
+ * Compares a repeated post or void with the stored one, after `existingHeadStatus`. Returns
+ * `exists`, or the status for the first field that differs. A field that the event omits counts as
+ * the pending transfer's.
  */
 export function existingResolutionStatus(
   event: Uint32Array,
@@ -110,8 +117,8 @@ export function existingResolutionStatus(
 }
 
 /**
- * The flag `closed` compares as it was asked for at first: a resend after a later close is
- * `exists`. So is one after a block.
+ * Compares a new account with the existing one that has its id. Returns `exists`, or the status for
+ * the first field that differs. Closing or blocking the account later does not make a retry differ.
  */
 export function existingAccountStatus(
   { accounts, ruleVersion }: LedgerState,
@@ -145,13 +152,17 @@ export function existingAccountStatus(
 }
 
 /**
- * Only a transfer closes an account later, and none can touch one that was closed from the start.
+ * Whether the account was created closed. Only a transfer can close an account later, and none can
+ * touch one created closed, so it is closed and has no transfers.
  */
 export function wasClosedFirst(page: Uint32Array, row: number): boolean {
   return accountHas(page, row, AccountFlag.closed) && isZeroU64(page, row + HotWord.latestTransfer);
 }
 
-/** Answers an id that is burnt, retired or archived. */
+/**
+ * Returns the status for a transfer id that has no row to compare with: it has failed before, is
+ * too old (retired), or is archived.
+ */
 export function statusWithoutRow(known: IdStatus): number {
   if (known === IdStatus.failed) return S.id_already_failed;
   return known === IdStatus.retired ? S.id_too_old : S.exists_archived;

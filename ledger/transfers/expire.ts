@@ -10,13 +10,14 @@ import { bookMovement, noteResolved } from './posting.ts';
 import { isPinned } from './undecided.ts';
 
 /**
- * Lets the pending transfer expire whose row timestamp is at `at`, and returns CREATED if it does.
- * The result names the crossing by which a far unit learns of it.
+ * Expires the pending transfer whose row timestamp is at `at`. Returns CREATED, or `not_expired` if
+ * it is resolved, not due or must wait. For a cross-unit transfer it also opens the crossing that
+ * informs the credit unit.
  */
 export function expire(state: LedgerState, words: Uint32Array, at: number, event: number): number {
   const { ids, time, deadline, outcome } = state;
   const isFound = ids.locateRow(words, at, event);
-  // A row is deleted only after it was resolved.
+  // Only resolved pending transfers are archived.
   if (!isFound && readU64(words, at) <= (ids.horizon?.row ?? 0n)) return InternalStatus.not_expired;
   invariant(isFound, 'what is to expire was never booked');
   const pending = ids.foundWords;
@@ -28,7 +29,7 @@ export function expire(state: LedgerState, words: Uint32Array, at: number, event
   const timestamp = p + TransferWord.timestamp;
   deadline.set(pending[timestamp]!, pending[timestamp + 1]!, timeout);
   if (!deadline.isPast(time.lo, time.hi)) return InternalStatus.not_expired;
-  // An open chain is to resolve the pending transfer, and its outcome counts.
+  // An undecided chain posts or voids the pending transfer, and takes precedence.
   if (state.resolving.has(pending, p + TransferWord.id)) {
     state.timeouts.pause(words[at]!, words[at + 1]!);
     return InternalStatus.not_expired;
@@ -41,7 +42,7 @@ export function expire(state: LedgerState, words: Uint32Array, at: number, event
     return InternalStatus.not_expired;
   }
   release(state, debit, credit, pending, p, true);
-  // The record that is booked is the pending transfer's own, with its timestamp.
+  // An expiry's row repeats the pending transfer's record, including its timestamp.
   outcome.takeTimestamp(pending, timestamp);
   const crossed = rowKindOf(pending, p) === RowKind.debitSide;
   const leg = rowKindOn(crossed ? RowKind.debitSideExpiry : RowKind.expiry, clearingOf(pending, p));

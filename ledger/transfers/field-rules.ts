@@ -14,12 +14,18 @@ const F = TransferFlag;
 const KNOWN_FLAGS = 0x1ff;
 const NOT_OF_BLOCKS = CLOSING | BALANCING | F.imported | F.overdrawing;
 
-/** No account of a client can have that id. */
+/**
+ * Whether no client's account can have the id at `at`: it is 0, or in the range of clearing
+ * accounts.
+ */
 export function isNobodys(words: Uint32Array, at: number): boolean {
   return isZero(words, at) || isHighHalfMax(words, at);
 }
 
-/** Tests the rules that come before what is known of the event's id. */
+/**
+ * Checks the rules that precede the look-up of a transfer's id: timestamp, reserved flags and the
+ * id's range. Returns a refusal or OK.
+ */
 export function statusOfHead(
   state: LedgerState,
   words: Uint32Array,
@@ -36,7 +42,10 @@ export function statusOfHead(
   return OK;
 }
 
-/** Tests what the record alone decides. Ids of clearing accounts count as 2^128 - 1. */
+/**
+ * Checks the rules that depend only on the fields of a new transfer (not a post or void). Returns a
+ * refusal or OK. A clearing account's id is refused like 2^128 - 1.
+ */
 export function statusOfFields(words: Uint32Array, at: number, flags: number): number {
   const debit = at + W.debitAccountId;
   const credit = at + W.creditAccountId;

@@ -7,9 +7,7 @@ import { AccountStatus, TransferStatus } from '../status.ts';
 import { readU64 } from '../words.ts';
 import { OK } from './amount-rules.ts';
 
-/**
- * Accounts and transfers have status numbers of their own for the rules on an event's timestamp.
- */
+/** The refusals for an event's timestamp, whose numbers differ between accounts and transfers. */
 export interface TimestampStatuses {
   readonly timestamp_must_be_zero: number;
   readonly imported_event_expected: number;
@@ -18,7 +16,10 @@ export interface TimestampStatuses {
   readonly imported_event_timestamp_must_not_advance: number;
 }
 
-/** Tests the timestamp and the flag `imported` of an event, in any batch. */
+/**
+ * Checks the timestamp and the flag `imported` of the account or transfer record at `at`. Returns a
+ * refusal from `S`, or OK.
+ */
 export function timestampStatus(
   state: LedgerState,
   words: Uint32Array,
@@ -37,8 +38,8 @@ export function timestampStatus(
 }
 
 /**
- * The timestamp of an imported account must be newer than those of all accounts, and that of no
- * transfer, which can't be known behind the horizon.
+ * Checks that an imported account's timestamp is newer than those of all accounts, and equals no
+ * transfer row's. It must also be after the archive horizon, because older rows can't be checked.
  */
 export function importedAccountStatus(
   state: LedgerState,
@@ -56,9 +57,10 @@ export function importedAccountStatus(
 }
 
 /**
- * The timestamp of an imported transfer must be newer than those of all rows, and that of no
- * account. Both units of a crossing test this, or old dates could reach a unit that is in use by way
- * of another. The rows keep the imported time, because a row of today would end all further import.
+ * Checks that an imported transfer's timestamp is newer than all rows, and equals no account's.
+ * Both units of a cross-unit transfer check this, or old dates could reach a live unit through
+ * another. Rows keep the imported time, because one row with today's time would end all further
+ * imports.
  */
 export function importedRegressStatus(
   state: LedgerState,
@@ -78,7 +80,10 @@ export function importedRegressStatus(
   return isTaken ? TransferStatus.imported_event_timestamp_must_not_regress : OK;
 }
 
-/** Tests an imported transfer in the unit that a crossing asks last, whose clock is another one. */
+/**
+ * Checks an imported cross-unit transfer in the deciding (far) unit, including that its timestamp
+ * is in the past by this unit's own clock.
+ */
 export function importedFarStatus(
   state: LedgerState,
   words: Uint32Array,
@@ -93,8 +98,8 @@ export function importedFarStatus(
 }
 
 /**
- * Tests an imported transfer that is no post or void, after its timestamp. NO_ACCOUNT says that a
- * side is in another unit.
+ * Checks that an imported transfer (not a post or void) is newer than all rows and both accounts,
+ * and has no timeout. Pass NO_ACCOUNT for a side in another unit.
  */
 export function importedTransferStatus(
   state: LedgerState,

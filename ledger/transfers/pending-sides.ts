@@ -16,16 +16,16 @@ import { setClosed, takeFromColumn } from './posting.ts';
 const F = TransferFlag;
 
 /**
- * Returns the pending transfer's debit account. In the far unit of one that had crossed this is the
- * clearing account.
+ * Returns the debit account of the pending transfer's row at `p`: the clearing account, if the
+ * debit side is in another unit.
  */
 export function debitOf(state: LedgerState, pending: Uint32Array, p: number): AccountHandle {
   return accountOf(state, pending, p, TransferWord.debitAccountId, RowKind.creditSide);
 }
 
 /**
- * Returns the pending transfer's credit account. In the home unit of one that had crossed this is
- * the clearing account.
+ * Returns the credit account of the pending transfer's row at `p`: the clearing account, if the
+ * credit side is in another unit.
  */
 export function creditOf(state: LedgerState, pending: Uint32Array, p: number): AccountHandle {
   return accountOf(state, pending, p, TransferWord.creditAccountId, RowKind.debitSide);
@@ -48,8 +48,9 @@ function accountOf(
 }
 
 /**
- * Gives back what the pending transfer reserved. With `reopens` the accounts that it closed are
- * open again, and a block is lifted. A clearing account is never closed.
+ * Subtracts the amount of the pending transfer at `p` from both accounts' pending balances. With
+ * `reopens` (a void or expiry), it also reopens the accounts that the transfer closed, and lifts
+ * its block (freeze).
  */
 export function release(
   state: LedgerState,
@@ -70,8 +71,9 @@ export function release(
 }
 
 /**
- * Opens a crossing by which the far unit of the pending transfer at `p` learns of its resolution,
- * which is final.
+ * Opens a crossing that informs `farUnit` of a post, void or expiry of the cross-unit pending
+ * transfer at `p`, which is already final here. `kind` is a CrossingKind, and `flags` are OpenFlag
+ * bits.
  */
 export function tellResolution(
   state: LedgerState,

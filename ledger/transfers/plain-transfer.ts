@@ -23,8 +23,8 @@ const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
 const SPECIAL_ACCOUNT = AccountFlag.history | AccountFlag.closed | BLOCKED;
 
 /**
- * The event has a valid id, a code, and no flag, pending transfer, timeout or timestamp. It may have
- * a note, which is stored afterwards.
+ * Whether the transfer record qualifies for the fast path: a valid id, a code, and no flag, pending
+ * id, timeout or timestamp. It may have a note, which is stored afterwards.
  */
 export function isPlain({ notedFlag }: LedgerState, words: Uint32Array, at: number): boolean {
   if (hasFlag(words, at, ~notedFlag) || codeOf(words, at) === 0) return false;
@@ -34,11 +34,12 @@ export function isPlain({ notedFlag }: LedgerState, words: Uint32Array, at: numb
 }
 
 /**
- * Books the event if there is nothing special about it: no flag, a new id, two accounts of its
- * ledger here, limits that it keeps, and amounts so small that nothing can overflow. Else nothing
- * is done, and createTransfer finds out what becomes of it. Most transfers are of this kind; in one
- * function, without the general path's calls, they take a third less time. This must never book
- * what createTransfer would not: each test below excludes some of its refusals.
+ * The fast path for most transfers: no flags, a new id, two local accounts of its ledger, limits
+ * kept, and amounts too small to overflow. Books such a transfer and returns true. Otherwise books
+ * nothing and returns false, and `createTransfer` handles it.
+ *
+ * As one function it takes a third less time than the general path. It must never book what
+ * `createTransfer` would not: each test below rules out some of its refusals.
  */
 export function bookIfPlain(
   state: LedgerState,
@@ -50,8 +51,8 @@ export function bookIfPlain(
   hash: number,
 ): boolean {
   if (debit < 0 || credit < 0 || debit === credit || !isPlain(state, words, at)) return false;
-  // The accounts are no clearing accounts, whose ids' high halves are all ones, and not two spread
-  // ones (-2), which have a home of their own.
+  // Rule out clearing accounts, whose ids' high halves are all ones (-1), and two spread accounts
+  // (-2), whose transfer belongs to the unit of the debit id.
   const debitParty = words[at + W.debitAccountId + 2]! & words[at + W.debitAccountId + 3]!;
   const creditParty = words[at + W.creditAccountId + 2]! & words[at + W.creditAccountId + 3]!;
   if (debitParty === -1 || creditParty === -1 || (debitParty & creditParty) === -2) return false;

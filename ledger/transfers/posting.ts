@@ -1,3 +1,6 @@
+// Changes balances and writes transfer rows, after all rules have passed. Rows ascend strictly by
+// row timestamp, and each links to the previous row of both its accounts.
+
 import { flagsOf, hasAny, packHalves, timeoutOf } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import {
@@ -28,14 +31,17 @@ const W = TransferWord;
 const F = TransferFlag;
 
 /**
- * The sum of a column, which is given as its HotWord, stands here in a TOTAL row: sums have five
- * words each, not four.
+ * Returns the offset in a TOTAL row of the sum for the balance at the HotWord offset `column`. Sums
+ * have 5 words, and balances 4.
  */
 function sumOf(column: number): number {
   return TotalRowWord.debitsPending + ((column - HotWord.debitsPending) >>> 2) * 5;
 }
 
-/** Adds to one column of an account; `column` is its HotWord. */
+/**
+ * Adds an amount to one balance of an account, and updates the running total and the execution
+ * digest. `column` is the balance's HotWord offset.
+ */
 export function addToColumn(
   state: LedgerState,
   handle: AccountHandle,
@@ -51,6 +57,10 @@ export function addToColumn(
   state.digest.column(page, at);
 }
 
+/**
+ * Subtracts an amount from one balance of an account, and updates the running total and the
+ * execution digest. `column` is the balance's HotWord offset.
+ */
 export function takeFromColumn(
   state: LedgerState,
   handle: AccountHandle,
@@ -96,15 +106,16 @@ export function setClosed(state: LedgerState, handle: AccountHandle, closed: boo
   const others = accountFlagsAt(page, row) & ~AccountFlag.closed;
   setAccountFlags(page, row, closed ? others | AccountFlag.closed : others);
   const word = page[row + HotWord.codeAndFlags]!;
-  // Older rules marked an earmarked account by the highest bit of this word, and so their digests.
+  // Older rule versions set the top bit of this word on an earmarked account, and their digests
+  // include it.
   const isMarked = !state.isSerializable && state.earmarks.count(handle, EarmarkWord.newSides) > 0;
   state.digest.mix(isMarked ? word | (1 << 31) : word);
 }
 
 /**
- * Books a row whose transfer's id is new, and links it into both accounts' histories. `hash` is
- * that of KnownIds.hashOf. Must be called once all balances stand as they are after the event. The
- * outcome's timestamp becomes the record's.
+ * Writes the row of a transfer with a new id, indexes it under `hash` (`KnownIds.hashOf`), and
+ * links it into both accounts' histories. Call it after the balances are updated. The record gets
+ * the timestamp of `state.outcome`, and `time` is the row timestamp.
  */
 export function bookTransfer(
   state: LedgerState,
@@ -122,8 +133,8 @@ export function bookTransfer(
 }
 
 /**
- * Books a row that no look-up by id finds: a hold, a release, an expiry, or the far side of a post
- * or void. Returns its serial.
+ * Writes a row that is not indexed by id: a reservation, a release, an expiry, or the credit side
+ * of a cross-unit post or void. Returns the row's serial number in memory.
  */
 export function bookMovement(
   state: LedgerState,
@@ -141,9 +152,9 @@ export function bookMovement(
 }
 
 /**
- * Tells when the transfer's row is booked. An imported one is booked at the time that it gives,
- * which is the outcome's. Where newer rows came while it crossed this is the next time after them,
- * for rows ascend, and further imports must still fit behind it.
+ * Returns the row timestamp for the transfer being booked: the current time, or for an import its
+ * given timestamp (in `state.outcome`). If newer rows were booked while an import crossed units, it
+ * gets the next timestamp after them, so that rows ascend and further imports still fit.
  */
 export function rowTime(state: LedgerState, isImport: boolean): EventTime {
   const { importTime, outcome, time } = state;
@@ -153,11 +164,15 @@ export function rowTime(state: LedgerState, isImport: boolean): EventTime {
   if (!importTime.isAfter(outcome.timestampLo, outcome.timestampHi)) {
     importTime.set(outcome.timestampLo, outcome.timestampHi);
   }
-  // The clock of the unit that the transfer comes from may be ahead.
+  // Never use a time in the future: the originating unit's clock may be ahead.
   return time.isAfter(importTime.lo, importTime.hi) ? importTime : time;
 }
 
-/** Writes the row with that serial, which the caller has added, as `bookTransfer` does. */
+/**
+ * Fills in the transfer row `serial`, which the caller has allocated, and links it into both
+ * accounts' histories. The record gets the timestamp of `state.outcome`, and `time` is the row
+ * timestamp.
+ */
 export function bookRow(
   state: LedgerState,
   serial: number,
@@ -192,7 +207,8 @@ export function bookRow(
 }
 
 /**
- * Puts the row at the head of the account's history; `previousAt` is the row's link for this side.
+ * Makes a new row the head of an account's linked list of transfers. `previousAt` is where the row
+ * stores its link to the old head.
  */
 function link(
   page: Uint32Array,
@@ -206,11 +222,14 @@ function link(
   rows[previousAt + 1] = page[latest + 1]!;
   page[latest] = time.lo;
   page[latest + 1] = time.hi;
-  // The count wraps round after 2^32 rows, which HISTORY_EVERY divides.
+  // The count wraps around at 2^32, which is a multiple of HISTORY_EVERY.
   page[account + HotWord.transferCount]! += 1;
 }
 
-/** The books must learn of the account, and every so often of its balances at this row. */
+/**
+ * Marks the account as dirty, and snapshots its balances at every HISTORY_EVERY-th row, or at every
+ * row if it has the flag `history`.
+ */
 function settle(
   state: LedgerState,
   handle: AccountHandle,
@@ -239,7 +258,10 @@ export function addHistory(
   copyWords(page, row + HotWord.debitsPending, words, at + HistoryRowWord.balances, BALANCES_WORDS);
 }
 
-/** The row booked last is a pending transfer. If it `expires`, that is at `state.deadline`. */
+/**
+ * Records that the row booked last is an unresolved pending transfer. If it `expires`, starts its
+ * timer for `state.deadline`.
+ */
 export function notePending(state: LedgerState, expires: boolean): void {
   const { timeouts, deadline, lastRowLo: lo, lastRowHi: hi } = state;
   addPendingRow(state, lo, hi, PendingState.pending, expires);
@@ -247,8 +269,8 @@ export function notePending(state: LedgerState, expires: boolean): void {
 }
 
 /**
- * The row booked last is this unit's side of that pending transfer, which began in an earlier event.
- * Its time has run since then, and it expires in its home unit alone.
+ * Records that the row booked last is this unit's side of a cross-unit pending transfer. Its
+ * timeout counts from the record's timestamp, and runs only in the debit unit (`isHome`).
  */
 export function notePendingSide(
   state: LedgerState,
@@ -264,8 +286,8 @@ export function notePendingSide(
 }
 
 /**
- * The row booked last has brought the pending transfer of the row at `p` into this state. That one
- * would have expired at `state.deadline`; in its far unit it never does.
+ * Records that the row booked last has moved the pending transfer at `p` to the state `to`, and
+ * removes its timer. If the transfer expires in this unit, `state.deadline` must be its deadline.
  */
 export function noteResolved(
   state: LedgerState,
@@ -304,7 +326,8 @@ function addPendingRow(
 }
 
 /**
- * Notes what was asked for, beside the row that was booked last: the transfer's own, or its `hold`.
+ * Records the amount that the client requested for the row booked last (a transfer, or its
+ * `reservation`), which booked a different amount.
  */
 export function noteRequested(state: LedgerState, amount: Uint32Array, amountAt: number): void {
   const { requested } = state;

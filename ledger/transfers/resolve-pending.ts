@@ -1,3 +1,7 @@
+// Posts and voids: the second phase of the two-phase commit that a client begins with a pending
+// transfer. A post commits up to the reserved amount, and a void aborts. Both release the whole
+// reservation.
+
 import { BLOCKING } from '../block.ts';
 import {
   BALANCING,
@@ -52,13 +56,16 @@ const S = TransferStatus;
 const F = TransferFlag;
 /** The flags that a post or void must not have. */
 const EXCLUDED = F.pending | BALANCING | CLOSING | F.overdrawing;
-/** A block is never posted, and never lifted in the past. */
+/**
+ * The flags that a post or void of an account block (freeze) must not have: a block is never
+ * posted, and never lifted by an import.
+ */
 const NOT_OF_LIFTS = F.postPendingTransfer | F.imported;
 
 /**
- * Applies one event that posts or voids a pending transfer, and whose id is new. Returns its
- * status, or OK if all rules here allow it and the far unit of the pending transfer has to decide.
- * `state.ids` has found that transfer then.
+ * Applies a post or void whose id is new, and returns its status. Returns OK, with nothing booked,
+ * if the rules here pass but the pending transfer's credit unit must still decide. `state.ids` then
+ * points at the pending transfer's row.
  */
 export function resolvePending(
   state: LedgerState,
@@ -73,7 +80,7 @@ export function resolvePending(
   const fields = statusOfResolutionFields(words, at, flags);
   if (fields !== OK) return fields;
   const known = ids.locatePending(words, at + W.pendingId, event);
-  // A crossing with that id is on its way: whether it becomes a transfer is not known yet.
+  // A cross-unit transfer with that id is undecided, so the pending transfer may yet come to exist.
   if (known === IdStatus.open) return InternalStatus.in_flight;
   if (known === IdStatus.archived) return S.pending_transfer_archived;
   if (known !== IdStatus.row) return S.pending_transfer_not_found;
@@ -102,8 +109,8 @@ export function resolvePending(
 }
 
 /**
- * A pending transfer may have sides in two units. Returns a status that comes before all other
- * rules, or OK if these are to be asked.
+ * Checks whether this unit may handle a post or void of the pending transfer at `p` now, given that
+ * it may span units. Returns an internal status that precedes all other rules, or OK.
  */
 function statusAcrossUnits(
   state: LedgerState,
@@ -117,15 +124,15 @@ function statusAcrossUnits(
   const isTooNew = hasAny(flags, F.imported) && state.ruleVersion < RuleVersion.common;
   if (leg !== RowKind.both && (state.chain.open || isTooNew))
     return InternalStatus.not_across_units;
-  // The home unit decides. Who names a debit account and came here named the wrong one, and is told
-  // so.
+  // Only the debit unit resolves it. An event that names a debit account and came here named the
+  // wrong one, which the later rules report.
   if (leg === RowKind.creditSide) {
     return isZero(words, at + W.debitAccountId) ? InternalStatus.wrong_unit : OK;
   }
   return state.resolving.has(pending, p + W.id) ? InternalStatus.in_flight : OK;
 }
 
-/** Tests what the record of a post or void alone decides. */
+/** Checks the rules that depend only on the fields of a post or void. Returns a refusal or OK. */
 export function statusOfResolutionFields(words: Uint32Array, at: number, flags: number): number {
   const pendingId = at + W.pendingId;
   const excluded = hasAny(flags, BLOCKING) ? EXCLUDED | NOT_OF_LIFTS : EXCLUDED;
@@ -137,8 +144,8 @@ export function statusOfResolutionFields(words: Uint32Array, at: number, flags: 
 }
 
 /**
- * Tests all rules on the pending transfer of the row at `p`. The outcome has the post's or void's
- * timestamp.
+ * Checks a post or void against the pending transfer at `p` and its accounts. Returns a refusal,
+ * `undecided` or OK. `state.outcome` must have the post's or void's timestamp.
  */
 export function statusOfResolution(
   state: LedgerState,
@@ -158,7 +165,10 @@ export function statusOfResolution(
   return isVoid(words, at) ? OK : closedOf(state, debit, credit, pending, p);
 }
 
-/** Sets state.amount to what is posted or voided. */
+/**
+ * Sets `state.amount` to the amount that is posted or voided. A void of 0 and a post of 2^128 - 1
+ * mean the whole pending amount.
+ */
 function takeAmount(
   { amount }: LedgerState,
   words: Uint32Array,
@@ -212,13 +222,14 @@ function statusOfPending(
   }
 }
 
-/** The post or void names an account, which is another one than the pending transfer's. */
+/** Whether a post or void names an account, at `at`, other than the pending transfer's at `p`. */
 function differs(words: Uint32Array, at: number, pending: Uint32Array, p: number): boolean {
   return !isZero(words, at) && !equal(words, at, pending, p);
 }
 
 /**
- * Tests the regress rule, then the deadline, which counts though the expiry may not be applied yet.
+ * Checks that an imported post or void is newer than all rows, and that the pending transfer's
+ * deadline has not passed, even if its expiry is not applied yet.
  */
 function statusOfTime(
   state: LedgerState,
@@ -233,19 +244,22 @@ function statusOfTime(
     if (regress !== OK) return regress;
   }
   const timeout = timeoutOf(pending, p);
-  // The pending transfer expires in its home unit alone.
+  // A cross-unit pending transfer expires only in its debit unit.
   if (timeout === 0 || rowKindOf(pending, p) === RowKind.creditSide) return OK;
   const { deadline, time, outcome } = state;
   const timestamp = p + W.timestamp;
   deadline.set(pending[timestamp]!, pending[timestamp + 1]!, timeout);
-  // An import's given time doesn't count: its outcome must not depend on whether the expiry is
-  // late.
+  // The current time counts even for an import, so that the result does not depend on how late the
+  // expiry is applied.
   const isLate =
     deadline.isPast(time.lo, time.hi) || deadline.isPast(outcome.timestampLo, outcome.timestampHi);
   return isLate ? S.pending_transfer_expired : OK;
 }
 
-/** Of a credit account in another unit this one knows only whether the pending transfer closed it. */
+/**
+ * Refuses a post if either account is closed. Of a credit account in another unit, this unit knows
+ * only whether the pending transfer closed it.
+ */
 function closedOf(
   { accounts }: LedgerState,
   debit: AccountHandle,
@@ -264,9 +278,9 @@ function closedOf(
 }
 
 /**
- * Books the post or void of the pending transfer at `p` in this unit: the whole reservation goes,
- * and what is posted comes. Its timestamp is the outcome's; `state.deadline` is when the pending
- * transfer would have expired here. `kindFlags` are bits of RowKindFlag.
+ * Books a post or void of the pending transfer at `p` in this unit: releases the whole pending
+ * amount, and adds what is posted. `state.outcome` must have its timestamp, and `state.deadline`
+ * the pending transfer's deadline. `kindFlags` are RowKindFlag bits.
  */
 export function bookResolution(
   state: LedgerState,
@@ -297,8 +311,8 @@ export function bookResolution(
   const leg = rowKindOf(pending, p);
   const flagged = rowKindOn(leg, clearingOf(pending, p)) | kindFlags;
   const other = otherUnitOf(pending, p);
-  // No id leads to the far side of a post or void (hasOwnId), and only the home unit knows what was
-  // asked for.
+  // The credit side of a cross-unit post or void is not indexed by id, and only the debit unit
+  // records the requested amount.
   if (leg === RowKind.creditSide) bookMovement(state, stored, 0, debit, credit, flagged, other);
   else {
     const time = rowTime(state, isImported(stored));
@@ -311,8 +325,8 @@ export function bookResolution(
 }
 
 /**
- * `state.stored` becomes the record that is stored: what the event leaves out is its pending
- * transfer's.
+ * Builds in `state.stored` the record to store for a post or void: the amount from `state.amount`,
+ * and omitted fields from the pending transfer.
  */
 function inherit(
   { stored, amount }: LedgerState,

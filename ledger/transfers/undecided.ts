@@ -1,14 +1,15 @@
 /**
- * No result may rest on undecided money. A transfer or chain between units takes effect at the
- * moment at which its last unit decides it, and the units before that learn of it later. So while a
- * crossing is open, an event may come before it or after it, and it may yet fail. The event runs
- * only if its result is the same in all these cases, and if it leaves the crossing's result as it
- * was found. Otherwise it does nothing, and its gateway sends it again. That makes the order of
- * decisions a serial order.
+ * Escrow locking: no result may depend on undecided money.
  *
- * This is escrow locking: open crossings give each account's room a lower and an upper bound
- * (state/earmarks.ts), and an event that fits the lower one, or exceeds the upper one, is decided.
- * Earlier events of the same request that are not finished widen the bounds too (earlier.ts).
+ * A transfer or chain between units takes effect when its last unit decides it, and the earlier
+ * units learn of that later. So while it is open, an event may come before or after it, and it may
+ * still fail. The event runs only if its result is the same in all these cases, and if it does not
+ * invalidate the checks that the open transfer has passed. Otherwise it has no effect, and its
+ * gateway retries it. That makes the order of decisions a serial order.
+ *
+ * Open cross-unit transfers give each account's headroom a lower and an upper bound
+ * (state/earmarks.ts). An event that fits the lower bound, or exceeds the upper one, is decided.
+ * Unfinished earlier events of the same request widen the bounds too (earlier.ts).
  */
 
 import { BLOCKING } from '../block.ts';
@@ -34,18 +35,25 @@ const F = TransferFlag;
 const E = EarmarkWord;
 const U128_END = 1n << 128n;
 
-/** Where the rules find what concerns the debit side of a transfer, or its credit side. */
+/**
+ * The offsets and flags for the debit or the credit side of a transfer, so that one function can
+ * handle either.
+ */
 interface Side {
   readonly isDebit: boolean;
-  /** These are words of HotWord. `funds` is what the other side has posted. */
+  /** HotWord offset of this side's pending balance. */
   readonly pending: number;
   readonly posted: number;
+  /** HotWord offset of the opposite posted balance, which this side's limit compares with. */
   readonly funds: number;
-  /** These are words of EarmarkWord. */
+  /**
+   * EarmarkWord offset of the total by which open cross-unit transfers may lower this side's
+   * headroom.
+   */
   readonly lowers: number;
   readonly raises: number;
   readonly floors: number;
-  /** This is an AccountFlag, and the others are of TransferFlag. */
+  /** The AccountFlag that limits this side. The fields below are TransferFlag bits. */
   readonly limit: number;
   readonly balancing: number;
   readonly closing: number;
@@ -80,8 +88,10 @@ export const CREDIT: Side = {
 };
 
 /**
- * Tells whether a transfer with these flags, which would book the amount at `at`, must wait. Either
- * account may be a clearing account or NO_ACCOUNT. If it balances, `state.asked` has its own amount.
+ * Whether a transfer must wait, because its result could depend on an undecided cross-unit transfer
+ * or an earlier event of its request, or an older request has priority. It would book the u128 at
+ * `at` of `amount`. Either account may be a clearing account or NO_ACCOUNT. For a balancing
+ * transfer, `state.wanted` must hold the requested amount.
  */
 export function mustWait(
   state: LedgerState,
@@ -99,7 +109,11 @@ export function mustWait(
   );
 }
 
-/** An open crossing relies on the account as it is, so not even an expiry may change it. */
+/**
+ * Whether an open cross-unit transfer needs the account to stay as it is, so that not even an
+ * expiry may change it. Such a transfer closes, reopens or blocks the account, or takes all its
+ * headroom.
+ */
 export function isPinned(
   { earmarks, isSerializable }: LedgerState,
   handle: AccountHandle,
@@ -109,7 +123,10 @@ export function isPinned(
   );
 }
 
-/** Returns the status of a transfer whose account is not here: an open chain may be creating it. */
+/**
+ * Returns the status for a transfer whose debit or credit account should be in this unit but is
+ * missing: not found, or `undecided` if an open chain may be creating it.
+ */
 export function statusOfMissing(
   state: LedgerState,
   record: Uint32Array,
@@ -141,13 +158,16 @@ function waitsOn(
   const waits =
     !isPlainlyDecided(state, handle, side, hint, flags, amount, at) &&
     isUndecided(state, handle, side, hint, flags, toBigInt(amount, at));
-  // An event that follows others of its request has no use for a turn before those are finished.
+  // Priority is useless to an event until the earlier events of its request are finished.
   if (waits && hint === 0) priorities.claim(handle, ticketOf(state));
   if (!waits && priority !== 0 && !isNewer) priorities.served.add(handle);
   return waits;
 }
 
-/** Spares ordinary transfers of ordinary amounts the arithmetic of `isUndecided`. */
+/**
+ * Fast check, without BigInt, that an ordinary transfer need not wait for open cross-unit
+ * transfers. False means that `isUndecided` must be asked.
+ */
 function isPlainlyDecided(
   { accounts, earmarks: { words } }: LedgerState,
   handle: AccountHandle,
@@ -182,6 +202,10 @@ function isPlainlyDecided(
   return room - smallValue(words, lowers) >= needed;
 }
 
+/**
+ * Whether one side of a transfer must wait, because open cross-unit transfers or earlier events of
+ * its request (`hint`) could change its result, or it theirs.
+ */
 function isUndecided(
   state: LedgerState,
   handle: AccountHandle,
@@ -197,17 +221,18 @@ function isUndecided(
   const isQuiet = count(E.sides) === 0 && hint === 0;
   if (kindIn(hint) === Earlier.exclusive || count(E.closers) > 0) return true;
   if (count(E.sweeps) > 0 && amount > 0n) return true;
-  // A block must not overtake what has passed this account, nor a lift let earlier events in.
+  // A block must not overtake transfers that have passed this account's checks, and lifting one
+  // must not let earlier events in.
   if (hasAny(flags, side.blocking)) return isResolution ? hint !== 0 : !isQuiet;
   if (count(E.sweeps) > 0 && isResolution) return true;
   if (hasAny(accountFlags, AccountFlag.closed)) {
-    // A void that opens the account again must not let earlier events in.
+    // A void that reopens the account must not let earlier events in.
     if (hasAny(flags, F.voidPendingTransfer)) return !isQuiet;
     return count(E.sides) > 0 || kindIn(hint) === Earlier.voids;
   }
   if (hasAny(flags, side.closing) && !isQuiet) return true;
 
-  // The event must not make room for earlier ones that would not have had it.
+  // The event must not add headroom for earlier events that would otherwise be refused.
   const limited = limitedSide(accountFlags);
   const makesRoom = isResolution || (limited !== side && !hasAny(flags, F.pending));
   if (limited !== null && makesRoom && exponentIn(hint, limited.isDebit) !== 0) {
@@ -224,15 +249,21 @@ function isUndecided(
   }
   if (amount === 0n || amount <= least) return false;
   if (limited !== side) return count(side.floors) > 0;
-  // An overdrawing debit passes in any case, but would take the room that others were found to have.
+  // An overdrawing debit always passes, but would take headroom that open transfers rely on.
   return side.isDebit && hasAny(flags, F.overdrawing) ? !isQuiet : amount <= most;
 }
 
 interface Bounds {
-  /** However open crossings and earlier events end, the side's room is between these two. */
+  /**
+   * Lower bound on the side's headroom, however open cross-unit transfers and earlier events end.
+   * `most` is the upper bound.
+   */
   readonly least: bigint;
   readonly most: bigint;
-  /** Its pending and posted amounts together become no more than this by open crossings. */
+  /**
+   * Upper bound on the side's pending plus posted balance, if all open cross-unit transfers are
+   * booked.
+   */
   readonly used: bigint;
 }
 
@@ -256,13 +287,13 @@ function boundsOf(
   return { least: funds - used - earlier, most, used };
 }
 
-/** An account has one limit at most. */
+/** Returns the side on which the account has a balance limit, or null. It can't have both. */
 function limitedSide(accountFlags: number): Side | null {
   if (hasAny(accountFlags, DEBIT.limit)) return DEBIT;
   return hasAny(accountFlags, CREDIT.limit) ? CREDIT : null;
 }
 
-/** A balancing transfer books this much of that room. */
+/** Returns what a balancing transfer books: `wanted`, capped at `headroom` and at least 0. */
 function within(room: bigint, asked: bigint): bigint {
   if (room < 0n) return 0n;
   return room < asked ? room : asked;
