@@ -28,7 +28,7 @@ import {
   undoStep,
   waiveStep,
 } from './instalments/servicing.ts';
-import { createLaterAccounts } from './institution/version.ts';
+import { createLaterAccounts } from './institution/own-accounts.ts';
 import { termsOn } from './interest/terms.ts';
 import { amountWrittenOff } from './loans/claim.ts';
 import { type Correction, correctLine } from './loans/correct.ts';

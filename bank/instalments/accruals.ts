@@ -1,6 +1,7 @@
-// The daily totals know a loan by its contract alone. Where its rate is another one, or its interest is
-// no income, a step says so by a transfer of 0, and the loan gets a balance on its account `ownTerms`. By
-// that the day's work finds it: the totals then read those transfers, and the loan is looked at each day.
+// The institution's daily interest totals accrue each loan at its contract's rate. If an instalment
+// loan has another rate, or is on non-accrual, its event records that rate in a transfer of 0, and
+// the loan gets a balance on its memo account `ownTerms`. End-of-day processing finds the loan by
+// that balance, reads those transfers for the totals, and checks the loan every day.
 import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
 import { hasOwnId, OwnCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
@@ -8,12 +9,19 @@ import type { Pricing } from '../interest/accrual.ts';
 import type { Loan } from '../loans/loan.ts';
 import { recordOf } from '../loans/order.ts';
 
-/** From the day of this time on, the totals have this rate, or with null that of the contract. */
+/**
+ * The yearly rate, in millionths, at which the daily interest totals accrue a loan from the
+ * business day of `timestamp` on. Null means the contract's rate.
+ */
 export interface Accrual {
   readonly timestamp: bigint;
   readonly rate: number | null;
 }
 
+/**
+ * Returns the transfer of 0 that makes the daily interest totals accrue the loan at `rate`, or with
+ * null at its contract's.
+ */
 export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
   return {
     ...recordOf(loan, TransferCode.accrual, loan.institution.clock.newId(), 0n),
@@ -21,7 +29,10 @@ export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
   };
 }
 
-/** `rows` are those of the account for undrawn credit. */
+/**
+ * Decodes a loan's recorded accrual rates from `rows`, the transfers of its account for undrawn
+ * credit.
+ */
 export function accrualsIn(rows: readonly AccountTransfer[]): Accrual[] {
   return rows
     .filter((row) => row.code === TransferCode.accrual && row.amount === 0n)
@@ -32,7 +43,10 @@ export function accrualsIn(rows: readonly AccountTransfer[]): Accrual[] {
     }));
 }
 
-/** Gives the loan's contract as the totals have used it. */
+/**
+ * Returns the loan's contract with the rate overrides at which the daily interest totals have
+ * accrued it.
+ */
 export async function pricingOf(
   loan: Loan,
   accruals: readonly Accrual[],
@@ -50,7 +64,10 @@ export async function pricingOf(
   return overrides.length === 0 ? contract : { ...contract, overrides };
 }
 
-/** Works as `pricingOf`. The loans must be of one unit, and fit one call. */
+/**
+ * Reads for each loan the rates at which the daily interest totals have accrued it. The loans must
+ * be in one unit, and fit one request.
+ */
 export async function readPricings(loans: readonly Loan[], today: Day): Promise<Pricing[]> {
   const { client, version } = loans[0]!.institution;
   const ids = loans.flatMap((loan) =>

@@ -8,8 +8,9 @@ import { type Agreement, METHODS, type Rate } from '../schedule/agreement.ts';
 import type { LoanEvent } from './steps.ts';
 
 /**
- * What the daily total does not need of an agreement is in `userData64` of the account for undrawn
- * credit, which has the loan's steps too. The balloon is its `userData128`.
+ * Bit layout of the agreement's fields that the daily interest totals do not need. They are stored
+ * in `userData64` of the loan's account for undrawn credit, whose `userData128` is the balloon.
+ * `first` to `third` are the repayment order.
  */
 const FIELDS = {
   method: 2,
@@ -22,7 +23,10 @@ const FIELDS = {
   third: 2,
 } as const;
 
-/** Gives the part of an agreement that the contract has. */
+/**
+ * Returns the due days and day count of an agreement, in the form in which the loan's contract
+ * stores them.
+ */
 export function timingIn(
   agreement: Agreement,
   isFixed: boolean,
@@ -65,9 +69,9 @@ export function agreementOf({ contract }: Loan, { userData64, userData128 }: Use
 }
 
 /**
- * Gives the loan's rates after these steps, which must stand. Of terms with the same first day the last
- * one holds, and the oldest stand for all days before them too. The loan's own rate of a day is the one
- * that was agreed last.
+ * Returns an instalment loan's rates, ascending by day, from its product's terms and `events`,
+ * which must not include reversed ones. The product's oldest terms also cover all earlier days.
+ * Where new terms overlap, those booked last apply.
  */
 export function ratesOf(
   { contract }: Loan,
@@ -75,7 +79,7 @@ export function ratesOf(
   events: readonly LoanEvent[],
 ): Rate[] {
   const repriced = Number(events.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
-  // The days before an import were another system's.
+  // Backdated rates do not apply to the days before an import, which another system has charged.
   const first = contract.isImported ? contract.firstDay : 0;
   const backdated = present.backdated
     .slice(0, repriced)

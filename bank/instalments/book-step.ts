@@ -35,12 +35,17 @@ export interface StepOrder extends NeededVersions {
   /** The idempotency record: the chain's first transfer, which has the caller's id. */
   readonly head: NewTransfer;
   readonly note: OrderNote | undefined;
-  /** How long after midnight the order is accepted while the ended day is not closed. Undefined: no limit. */
+  /**
+   * How long after midnight the order is accepted while the ended day is not closed. Undefined: no
+   * limit.
+   */
   readonly graceMs?: number;
   /** True if the order is also accepted on a loan that is written off. */
   readonly mayFollowWriteOff?: boolean;
-  /** True if money that arrived by a due day, and is not collected yet, counts as paid on that day. */
-  readonly takesTimely?: boolean;
+  /**
+   * True if money that arrived by a due day, and is not collected yet, counts as paid on that day.
+   */
+  readonly takesOnTime?: boolean;
   /** Returns the loan event to book, or a refusal. `amortization` is the loan as of today. */
   readonly decide: (state: LoanState, amortization: Amortization) => NewLoanEvent | BankError;
   /** Returns the order's own transfers that precede those which `settle` computes. */
@@ -51,7 +56,8 @@ export interface StepOrder extends NeededVersions {
 
 /**
  * Books an order on an instalment loan as one atomic chain, with optimistic concurrency: it reads,
- * computes and sends, and starts again if what it read is out of date. Idempotent by the order's id.
+ * computes and sends, and starts again if what it read is out of date. Idempotent by the order's
+ * id.
  */
 export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Receipt> {
   const { what, head, note } = order;
@@ -75,7 +81,10 @@ export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Re
   });
 }
 
-/** Returns the schedule that the loan would have after the order, or throws its refusal. Books nothing. */
+/**
+ * Returns the schedule that the loan would have after the order, or throws its refusal. Books
+ * nothing.
+ */
 export function previewStep(loan: Loan, order: StepOrder): Promise<LoanSchedule> {
   return untilBooked(order.what, async () => {
     const read = await asAmended(loan.institution, await readFor(loan, order));
@@ -94,12 +103,15 @@ export function repricingOf({ today, backdated }: LoanState): NewLoanEvent {
   return { kind: 'repricing', day: today, amount: BigInt(backdated.length) };
 }
 
-async function readFor(loan: Loan, { takesTimely }: StepOrder): Promise<LoanState> {
+async function readFor(loan: Loan, { takesOnTime }: StepOrder): Promise<LoanState> {
   const state = await readLoan(loan);
-  return takesTimely ? { ...state, timely: await uncollectedOf(state) } : state;
+  return takesOnTime ? { ...state, onTime: await uncollectedOf(state) } : state;
 }
 
-/** Throws the refusal, unless the loan has changed since `state` was read and the refusal may be wrong. */
+/**
+ * Throws the refusal, unless the loan has changed since `state` was read and the refusal may be
+ * wrong.
+ */
 async function refuse(state: LoanState, refusal: BankError): Promise<typeof READ_AGAIN> {
   if (await isCurrent(state)) throw refusal;
   return READ_AGAIN;
@@ -113,7 +125,10 @@ async function earlierBooking(loan: Loan, { head, note }: StepOrder) {
   return { ...booked, day };
 }
 
-/** Computes the order's event and its transfers, beginning with the idempotency record, or its refusal. */
+/**
+ * Computes the order's event and its transfers, beginning with the idempotency record, or its
+ * refusal.
+ */
 function chainOf(state: LoanState, order: StepOrder): Settlement | BankError {
   const { what, head, graceMs, mayFollowWriteOff, decide, before, after } = order;
   const { loan, events } = state.history;
@@ -145,7 +160,10 @@ function chainOf(state: LoanState, order: StepOrder): Settlement | BankError {
   return funded(what, state, { ...settled, transfers: [head, ...linked.map(labelled)] });
 }
 
-/** Returns the settlement if no account block (freeze) stops it and the current account can pay it, or a refusal. */
+/**
+ * Returns the settlement if no account block (freeze) stops it and the current account can pay it,
+ * or a refusal.
+ */
 export function funded(what: string, state: LoanState, settled: Settlement) {
   const funds = -unreservedOf(accountIn(state, 'current')!);
   const transfers =

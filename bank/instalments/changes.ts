@@ -6,9 +6,12 @@ import { type Change, describeChange } from '../schedule/change.ts';
 import type { History } from './history.ts';
 import { eventsInForce, type LoanEvent } from './steps.ts';
 
-/** Something that the lender has done to an instalment loan. */
+/**
+ * An action of the lender on an instalment loan, such as new terms or a waiver, as the loan's
+ * schedule lists it.
+ */
 export interface LoanChange {
-  /** The id of its order. */
+  /** Id of the loan order that made the change. */
   readonly id: bigint;
   readonly kind:
     | 'new terms'
@@ -18,15 +21,15 @@ export interface LoanChange {
     | 'write-off'
     | 'cancellation'
     | 'import';
-  /** It counts from this day. */
+  /** Value date: the day from which the change applies. */
   readonly day: Day;
   readonly bookedOn: Day;
-  /** Says in words what it is, without its amount. */
+  /** The change in English words, without its amount. */
   readonly description: string;
-  /** This much was waived, refunded, written off or imported. Other kinds have null. */
+  /** Amount waived, refunded, written off or imported, in minor units. Null for other kinds. */
   readonly amount: bigint | null;
   readonly terms: Change | null;
-  /** The text of the order's note. */
+  /** The lender's reason: the text of the order's transfer note, or null if it has none. */
   readonly reason: string | null;
   readonly isUndone: boolean;
 }
@@ -40,7 +43,10 @@ const KINDS: Partial<Record<LoanEvent['kind'], readonly [LoanChange['kind'], str
   import: ['import', 'imported from another system'],
 };
 
-/** These have no reasons yet. */
+/**
+ * Lists the lender's actions in a loan's history. Each `reason` is null until `withReasons` reads
+ * it.
+ */
 export function changesIn({ loan, events }: History, { backdated }: Present): LoanChange[] {
   const inForce = new Set(eventsInForce(events));
   let repriced = 0;

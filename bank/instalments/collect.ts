@@ -27,9 +27,12 @@ import { memoTransfer } from './postings.ts';
 import { type Settlement, settle } from './settle.ts';
 import { mostBesideOthers } from './spare.ts';
 import { eventsInForce, STEP_AMOUNT_MAX, userDataOfStep } from './steps.ts';
-import { ACCOUNTS_AT_ONCE, timelyMoneyOf } from './timely.ts';
+import { ACCOUNTS_AT_ONCE, onTimeMoneyOf } from './timely.ts';
 
-/** Says whether a step was booked for a loan, or why none can be. */
+/**
+ * Outcome of collecting one loan: true if an event was booked, false if there was nothing to book,
+ * or the refusal.
+ */
 export type Collected = boolean | BankError;
 
 type Planned = Settlement | BankError | null;
@@ -38,11 +41,12 @@ type Plan = (state: LoanState) => Promise<Planned>;
 const WHAT = 'the collection';
 
 /**
- * Lets instalments fall due, and takes what is payable on `day` from the current accounts, as far as
- * they have it. If that day is past, the payment still counts from it. A step rests on the loan's version
- * and never takes more than is payable, so any number of runners may do this at any time.
+ * Lets instalments fall due, and collects what is payable on `day` from the borrowers' current
+ * accounts, as far as they have funds. The payment has `day` as its value date, even if that is
+ * past. It uses optimistic concurrency and never takes more than is payable, so any number of
+ * processes may run it at any time.
  *
- * The loans must be of one unit and of different borrowers, and fit one call.
+ * The loans must be in one unit, belong to different borrowers, and fit one request.
  */
 export async function collect(loans: readonly Loan[], day: Day): Promise<Collected[]> {
   const states = await readLoans(loans);
@@ -55,24 +59,27 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
 }
 
 /**
- * Works as `collect` for instalments that fell due on a closed day, with the money that has come during
- * that day. It must precede the collection of the next day.
+ * Collects instalments that fell due on the closed `day` from money that arrived during that day,
+ * so that they count as paid on time. Must run before the next day's `collect`.
  */
 export async function collectTimely(loans: readonly Loan[], day: Day): Promise<Collected[]> {
   const states = await readLoans(loans);
-  const money = await timelyMoneyOf(states, day);
+  const money = await onTimeMoneyOf(states, day);
   const isV3 = hasRulesV3(states[0]!);
   if (money.size > 0 && !isV3 && (await enterVersion3(loans[0]!.institution)))
     return collectTimely(loans, day);
   return book(states, async (state) => {
-    // Another runner or a repayment may have been first.
-    const left = states.includes(state) ? money : await timelyMoneyOf([state], day);
+    // After a conflict, another process or a repayment may have taken the money.
+    const left = states.includes(state) ? money : await onTimeMoneyOf([state], day);
     const most = left.get(state.history.loan);
     return isV3 && most !== undefined ? collectionOf(state, day, most) : null;
   });
 }
 
-/** True if the books lack version 3, and its rules may matter to the loan before any order comes. */
+/**
+ * Whether the institution lacks loan rules version 3, and they could affect this loan even without
+ * a new order.
+ */
 function needsAmendment(state: LoanState): boolean {
   const { history, today } = state;
   if (hasRulesV3(state)) return false;
@@ -82,6 +89,10 @@ function needsAmendment(state: LoanState): boolean {
   return hasComingTerms || termsNeedAmendment(state);
 }
 
+/**
+ * Books the planned collections of all loans in one request, and retries those that fail one by
+ * one.
+ */
 async function book(states: readonly LoanState[], plan: Plan): Promise<Collected[]> {
   const loans = states.map(({ history }) => history.loan);
   const settlements: Planned[] = [];
@@ -116,7 +127,10 @@ async function book(states: readonly LoanState[], plan: Plan): Promise<Collected
   return collected;
 }
 
-/** Gives those of the loans whose current accounts have money, even under a block of debits, or are closed. `collect` reports both. */
+/**
+ * Returns the loans worth a collection: those whose current account has money, even if frozen, or
+ * is closed. `collect` reports frozen and closed accounts.
+ */
 export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
   const ids = loans.map((loan) => loan.account('current'));
   const accounts = await loans[0]!.institution.client.lookupAccounts(ids);
@@ -126,7 +140,10 @@ export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
   return loans.filter((_, i) => withMoney.has(ids[i]!));
 }
 
-/** Names what a closed account keeps unpaid, or a block of debits although the money is there. */
+/**
+ * Returns an error naming what is due, if the current account is closed, or has money but is frozen
+ * for debits. Otherwise null.
+ */
 function uncollectable(state: LoanState): BankError | null {
   const current = accountIn(state, 'current')!;
   const isClosed = (current.flags & AccountFlag.closed) !== 0;
@@ -141,7 +158,10 @@ function uncollectable(state: LoanState): BankError | null {
     : new BankError('account_blocked', `${text} is free of its block`);
 }
 
-/** The batch has met another runner or a customer's order. */
+/**
+ * Collects one loan with retries, after its collection in a batch was refused or met a concurrent
+ * booking.
+ */
 function collectAlone(loan: Loan, plan: Plan): Promise<Collected> {
   return untilBooked<Collected>(WHAT, async () => {
     const state = await readLoan(loan);
@@ -163,8 +183,9 @@ function collectAlone(loan: Loan, plan: Plan): Promise<Collected> {
 }
 
 /**
- * The daily work comes back only to loans with something on their account for what is overdue. So a
- * refused collection books that alone, by a step that leaves the loan on the day of the step before.
+ * Records what is payable on the memo account `overdue` after a refused collection, and returns
+ * `refusal`. End-of-day processing retries only loans with a balance there. The event that it books
+ * does not advance the loan's day.
  */
 async function postponed(state: LoanState, refusal: BankError): Promise<BankError> {
   const { history, today, accounts } = state;
@@ -206,7 +227,8 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
       uncharged[i]!.interestDue,
       ...memos.flatMap((one) => one ?? []),
     ];
-    // A whole history is read last. If it has grown meanwhile, the old version makes the chain fail.
+    // A full history is read last. If it has grown meanwhile, the older version number makes the
+    // chain fail.
     const version = newest[i]!.version;
     return {
       ...present,
@@ -220,7 +242,7 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
 
 function collectionOf(state: LoanState, day: Day, most = STEP_AMOUNT_MAX): Planned {
   const { history, today } = state;
-  // A checkpoint says that nothing was payable after it.
+  // A checkpoint implies that nothing was payable after it.
   if (history.principal !== undefined && lastDayOf(history) >= day) return null;
   const available = availableOf(accountIn(state, 'current')!);
   const settled = settle(state, ({ payable }, isBehind) => {

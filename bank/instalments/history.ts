@@ -25,20 +25,30 @@ import {
   principalCheckOf,
 } from './steps.ts';
 
+/** An instalment loan's agreement and booked events, from which `replay` computes its state. */
 export interface History {
   readonly loan: Loan;
   readonly agreement: Agreement;
-  /** The next step books this version. */
+  /** The version number that the loan's next event must claim (optimistic concurrency). */
   readonly version: Version;
-  /** These are in the order of booking. */
+  /** The loan's events in the order of booking, including reversed ones. */
   readonly events: readonly LoanEvent[];
-  /** If this is set, the only step is a checkpoint, and the loan had this principal after it. */
+  /**
+   * Set only if `events` is just a checkpoint, in place of the full history: the principal owed
+   * after it.
+   */
   readonly principal?: bigint;
-  /** A loan that has any of these gets no checkpoints. */
+  /**
+   * Recorded changes of the rate at which the daily interest totals accrue the loan. A loan with
+   * any gets no checkpoints.
+   */
   readonly accruals: readonly Accrual[];
 }
 
-/** A payment that stands has paid these debts, as the loan is worked out now. */
+/**
+ * A repayment or collection that is not reversed, with the amounts that the current replay
+ * allocates to each debt.
+ */
 export interface Payment extends LoanEvent, Debts {}
 
 export async function readHistory(loan: Loan): Promise<History> {
@@ -46,7 +56,10 @@ export async function readHistory(loan: Loan): Promise<History> {
   return wholeHistory(loan, page);
 }
 
-/** Reads only the newest step of each loan. They must be of one unit, and fit one call. */
+/**
+ * Reads only the newest event of each instalment loan. The loans must be in one unit, and fit one
+ * request.
+ */
 export async function readNewestSteps(loans: readonly Loan[]): Promise<History[]> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const ids = loans.map((loan) => loan.account('undrawn'));
@@ -56,8 +69,9 @@ export async function readNewestSteps(loans: readonly Loan[]): Promise<History[]
 }
 
 /**
- * Gives histories that are good for telling and collecting what is due. A loan whose newest step is
- * its draw, or a checkpoint that fits its principal, needs no further read.
+ * Extends histories that have only their newest event, so that they suffice to report and collect
+ * what is due. It reads the full history unless that event is the initial draw, or a checkpoint
+ * that matches the loan's entry in `principals`.
  */
 export async function completed(
   newest: readonly History[],
@@ -77,12 +91,15 @@ export async function completed(
   return short.map((history) => history ?? whole.shift()!);
 }
 
-/** The newest step took the books to the start of this day. */
+/** Returns the business day on which the loan's newest event was booked, or 0 if there is none. */
 export function lastDayOf({ events }: History): Day {
   return events.at(-1)?.bookedOn ?? 0;
 }
 
-/** Works the loan out up to and including a day, from those of these steps that count by then. */
+/**
+ * Computes an instalment loan up to and including `day`, by applying `events` in the order of their
+ * value dates. Reversed and later events are skipped. Also returns each payment's allocation.
+ */
 export function replay(
   { loan, agreement, principal }: History,
   present: Present,
@@ -113,7 +130,7 @@ export function replay(
   const payments: Payment[] = [];
   for (const event of counting.sort((a, b) => a.day - b.day)) {
     amortization.advanceTo(event.day);
-    // A repayment that came before the payout has found only fees to pay.
+    // A repayment that came before the payout could pay only fees.
     const isTooEarly =
       isPayment(event) && draw && event.version < draw.version && event.day <= draw.day;
     const amount = isTooEarly ? min(event.amount, amortization.owed.fees) : event.amount;
@@ -124,18 +141,24 @@ export function replay(
   return { amortization, payments };
 }
 
-/** A repayment with money that was there by a due day counts as two. */
+/**
+ * Splits a repayment into two if part of its money had arrived by an earlier due day, and counts
+ * from then. Returns other events unchanged.
+ */
 function partsOf(event: LoanEvent): LoanEvent[] {
-  const timely = isPayment(event) ? event.shares?.[0] : undefined;
-  if (timely === undefined) return [event];
+  const onTime = isPayment(event) ? event.shares?.[0] : undefined;
+  if (onTime === undefined) return [event];
   const { change: _, ...payment } = event;
   return [
-    { ...payment, day: timely.key, amount: timely.amount },
-    { ...event, amount: event.amount - timely.amount },
+    { ...payment, day: onTime.key, amount: onTime.amount },
+    { ...event, amount: event.amount - onTime.amount },
   ];
 }
 
-/** Applies a step of the course's present day, and gives what a payment has paid. */
+/**
+ * Applies one event to a loan that has been advanced to the event's day. Returns a payment's
+ * allocation, otherwise null.
+ */
 export function applyEvent(amortization: Amortization, event: LoanEvent): Debts | null {
   const { kind, amount, change, shares, isV3 } = event;
   assert(
@@ -145,19 +168,23 @@ export function applyEvent(amortization: Amortization, event: LoanEvent): Debts 
   if (isV3) amortization.markV3();
   if (kind === 'fee') amortization.chargeFee(amount);
   if (kind === 'write-off') amortization.writeOff();
-  // A waiver of release 0.4.0 takes whichever fees are owed.
+  // A waiver booked by release 0.4.0 names no fees, and takes whichever are owed.
   if (kind === 'waiver of fees')
     amortization.relieve('waived', shares ?? amortization.fees.sharesOf('waived', amount));
   if (kind === 'refund') amortization.relieve('refunded', shares!);
   if (kind === 'waiver of interest') amortization.waiveInterest(amount);
   const paid = isPayment(event) ? amortization.pay(amount) : null;
-  // So a backdated payment takes a late fee away, and nothing that is backdated adds one for the past.
+  // Only collections charge late fees. So a backdated payment removes one, and no backdated event
+  // adds one in the past.
   if (kind === 'collection') chargeLateFees(amortization);
   if (change !== undefined) amortization.change(change, isV3);
   return paid;
 }
 
-/** The arrears are shared evenly among the due days since their first. */
+/**
+ * Returns an imported loan's opening state. Its arrears are divided evenly among the due days since
+ * the oldest unpaid one.
+ */
 function takenOverOf(agreement: Agreement, imported: Imported, day: Day): TakenOver {
   const { instalment: size, arrears: all, arrearsInterest, fees } = imported;
   const since = Number(imported.arrearsSince);

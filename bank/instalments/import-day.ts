@@ -1,14 +1,18 @@
-// An import that was killed may be repeated days later, and its figures are still those of the first
-// day. Loans that are there can't tell that day, since newer rows may have been added to their file.
+// Remembers the day as of which an import file was begun. An interrupted import may be repeated
+// days later, with amounts that are still those of that day. The loans already imported can't
+// supply the day, because rows may have been added to the file since.
 import { hash } from 'node:crypto';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Institution } from '../institution/institution.ts';
 
-/** No day has this page of the diary. */
+/** Page of the control records that lists begun imports. No business day has this number. */
 const IMPORTS_PAGE = 0xffff_fffb;
 
-/** Gives the day as of which the import with this key has begun, if it has. */
+/**
+ * Returns the as-of day recorded for the import file with this `key`, or undefined if that import
+ * has not begun.
+ */
 export async function dayOfImport(
   { controlRecords }: Institution,
   key: string,
@@ -20,7 +24,10 @@ export async function dayOfImport(
   return records.find(({ userData128 }) => userData128 === wanted)?.userData32;
 }
 
-/** Must precede the import's first loan. Only the first day that is entered for a key counts. */
+/**
+ * Records the as-of day of the import file with this `key`. Call it before booking the first loan.
+ * The first day recorded wins.
+ */
 export async function enterImport(institution: Institution, key: string, day: Day): Promise<void> {
   const userData128 = hashOf(key);
   const entry = {
@@ -29,6 +36,7 @@ export async function enterImport(institution: Institution, key: string, day: Da
     userData32: day,
     userData128,
   };
+  // Stored ids derive from this name, so it must never change.
   await institution.controlRecords.enter(institution.firstDay, `the import ${userData128}`, [
     entry,
   ]);

@@ -1,7 +1,7 @@
-// A running loan of another system becomes an instalment loan whose first due day is its next one, and
-// whose first step brings its debts. Its accounts and that step have ids that follow from the borrower
-// and the number, so an import that broke off is simply repeated. If days were closed meanwhile, the step
-// counts from the day of the figures, and the loan is worked out from there as after anything backdated.
+// Imports running loans from another system. Each becomes an instalment loan whose first due day is
+// its next one, and whose first event brings its debts. The ids of its accounts and of that event
+// derive from the borrower and the loan's number, so an interrupted import is simply repeated. If
+// days were closed meanwhile, the event is backdated to the as-of day.
 
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
@@ -20,7 +20,7 @@ import {
   TransferCode,
 } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
-import { type Day, daysFrom, formatDay } from '../basics/dates.ts';
+import { type Day, daysFrom } from '../basics/dates.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
@@ -28,15 +28,16 @@ import { assertOpen } from '../customers/closed.ts';
 import { assertParty, createCurrent, currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import { staleDay } from '../institution/calendar.ts';
 import type { Institution, Present } from '../institution/institution.ts';
-import { assertAgainst } from '../institution/migration.ts';
-import { createCoded, needVersion2 } from '../institution/version.ts';
+import { assertAgainst, presentOn } from '../institution/migration.ts';
+import { createCoded } from '../institution/own-accounts.ts';
+import { needVersion2 } from '../institution/version.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
 import { createMemoAccounts } from '../loans/claim.ts';
 import { assertNumber, Loan } from '../loans/loan.ts';
 import { ownAccountsOf } from '../loans/open.ts';
 import { recordOf } from '../loans/order.ts';
 import { sendMark, type Version } from '../loans/version.ts';
-import { isWithin, refuse } from '../schedule/agreement.ts';
+import { isWithin } from '../schedule/agreement.ts';
 import { agreementOf, userDataOfAgreement } from './agreement.ts';
 import { collect } from './collect.ts';
 import { readHistory } from './history.ts';
@@ -49,36 +50,49 @@ import { repriceStep } from './servicing.ts';
 import { type Settlement, settle } from './settle.ts';
 import { type NewLoanEvent, payoutIn, rowsOfImport } from './steps.ts';
 
-/** A loan would be imported so. */
+/** Preview of how one running loan would be imported. */
 export interface ImportPlan {
-  /** An earlier import has begun this loan, and may have finished it. */
+  /** True if an earlier import has created this loan's accounts, and perhaps finished it. */
   readonly isKnown: boolean;
-  /** The figures count as those of this day. */
+  /** The day at whose start the imported amounts are valid. */
   readonly asOf: Day;
   readonly count: number;
-  /** This differs from the other system's if that has moved it off `dayOfMonth`. */
+  /**
+   * The next due day. It differs from the other system's if that had moved it off `dayOfMonth`, as
+   * for a holiday.
+   */
   readonly nextDue: Day;
-  /** The sizes of the next instalment and of the last. */
+  /** Size of the next instalment, in minor units. `last` is the size of the last one. */
   readonly next: bigint;
   readonly last: bigint;
-  /** This interest had accrued by `asOf`, and was not due. */
+  /** Interest accrued by `asOf` that was not yet due, in minor units. */
   readonly running: bigint;
 }
 
-/** One call looks up the accounts of so many loans. */
+/**
+ * Maximum number of loans for one call of `LoanImport.check` or `book`, so that one request can
+ * look up their accounts.
+ */
 export const IMPORT_BATCH = 512;
 
-/** Imports one file, in batches. */
+/**
+ * Imports one file of running instalment loans from another system, in batches. Repeating a batch
+ * is safe.
+ */
 export class LoanImport {
   readonly #institution: Institution;
   readonly #code: number;
   readonly #key: string | undefined;
-  /** This or an earlier run has begun the file as of this day. */
+  /**
+   * The as-of day with which this or an earlier run began the file. Undefined if not begun, or
+   * there is no key.
+   */
   #begunOn: Day | undefined;
 
   /**
-   * The loans' debts are booked against an account with this code, which the chart must have. `key` is any
-   * text that only this file has, such as a hash. A run with the same key goes on as of the first one's day.
+   * Starts an import that books the loans' debts against the account `code`, which must be in the
+   * chart of accounts. `key` identifies the file, as its hash does: a later run with the same key
+   * keeps the first run's as-of day.
    */
   static async against(institution: Institution, code: number, key?: string): Promise<LoanImport> {
     await assertAgainst(institution, code);
@@ -93,15 +107,18 @@ export class LoanImport {
     this.#code = code;
   }
 
-  /** Checks up to `IMPORT_BATCH` loans, and books nothing. Gives for each its plan, or why it can't be imported. */
+  /**
+   * Validates up to `IMPORT_BATCH` loans without booking. Returns for each its preview, or why it
+   * can't be imported.
+   */
   async check(loans: readonly RunningLoan[]): Promise<(ImportPlan | BankError)[]> {
     const [present, accounts] = await Promise.all([
       this.#institution.present(),
       this.#accountsOf(loans),
     ]);
-    return loans.map((asked) => {
+    return loans.map((input) => {
       try {
-        const { state, event, isKnown } = this.#prepare(asked, present, accounts);
+        const { state, event, isKnown } = this.#prepare(input, present, accounts);
         const { history } = state;
         const nextDue = dueDay(history.agreement, 1);
         const amortization = amortizationWith(state, event, Math.min(event.day, nextDue - 1));
@@ -123,7 +140,10 @@ export class LoanImport {
     });
   }
 
-  /** Books up to `IMPORT_BATCH` loans. Gives for each true, or false if an earlier call has booked it. */
+  /**
+   * Imports up to `IMPORT_BATCH` loans. Returns for each true, or false if an earlier call has
+   * imported it.
+   */
   async book(loans: readonly RunningLoan[]): Promise<boolean[]> {
     const institution = this.#institution;
     const stale = staleDay(institution, (await institution.present()).today, 'an import', 0);
@@ -136,11 +156,11 @@ export class LoanImport {
       this.#begunOn = await dayOfImport(institution, this.#key);
     }
     const booked: boolean[] = [];
-    await inParallel([...loans.entries()], LOANS_AT_ONCE, async ([i, asked]) => {
-      const { party } = asked;
+    await inParallel([...loans.entries()], LOANS_AT_ONCE, async ([i, input]) => {
+      const { party } = input;
       const hasCurrent = currentIdsOf(institution, party).some((one) => accounts.has(one));
       const currentId = hasCurrent ? undefined : await createCurrent(institution, party);
-      const prepared = this.#prepare(asked, present, accounts, currentId);
+      const prepared = this.#prepare(input, present, accounts, currentId);
       booked[i] = await this.#bookOne(prepared);
       await catchUp(prepared, booked[i]);
     });
@@ -162,7 +182,10 @@ export class LoanImport {
     return sendImport(loan, version, settled.record, rest);
   }
 
-  /** Another import may have come first, with other figures. */
+  /**
+   * Creates the loan's accounts. Throws `loan_differs` if a concurrent import has created them with
+   * other amounts.
+   */
   async #create(loan: Loan, accounts: readonly NewAccount[]): Promise<void> {
     const { client } = this.#institution;
     if (reasonOf(await client.createAccounts(chain(accounts))) === 'created') return;
@@ -187,42 +210,45 @@ export class LoanImport {
     return new Map(own.map((one) => [one.id, one]));
   }
 
-  /** Makes up the reading of a loan without any booking. Throws if the loan can't be imported. */
+  /**
+   * Builds the import event, the accounts to create, and the state of a loan with nothing booked.
+   * Throws if the loan can't be imported.
+   */
   #prepare(
-    asked: RunningLoan,
+    input: RunningLoan,
     present: Present,
     found: ReadonlyMap<bigint, Account>,
     currentId?: bigint,
   ): Prepared {
     const institution = this.#institution;
-    const { party, number, principal } = asked;
-    const { instalment = 0n, arrears = 0n, arrearsInterest = 0n, fees = 0n } = asked;
+    const { party, number, principal } = input;
+    const { instalment = 0n, arrears = 0n, arrearsInterest = 0n, fees = 0n } = input;
     assertParty('borrower', party);
     assertNumber(number);
-    assertValid({ ...asked, count: 1 });
+    assertValid({ ...input, count: 1 });
     const principalId = numberedId(principalIdsOf(institution, party)[1], number);
     const [stored, undrawn] = [
       found.get(principalId),
       found.get(siblingId(principalId, BorrowerCode.undrawn)),
     ];
     const known = stored && Loan.of(institution, stored);
-    const fingerprint = fingerprintOf(asked);
+    const fingerprint = fingerprintOf(input);
     if (known && !known.contract.isImported)
       throw new BankError(
         'loan_differs',
         `loan: borrower ${formatId(party)} has a loan ${number} that was opened here; give this one another number`,
       );
     if (known && undrawn!.userData32 !== fingerprint) throw importedBefore(known);
-    const asOf = known?.contract.firstDay ?? asked.asOf ?? this.#begunOn ?? present.today;
+    const asOf = known?.contract.firstDay ?? input.asOf ?? this.#begunOn ?? present.today;
     const agreement = known
       ? agreementOf(known, undrawn!)
-      : agreementFor(institution, onDueDay(asked), presentOn(institution, present, asOf));
+      : agreementFor(institution, onDueDay(input), presentOn(institution, present, asOf));
     const [usual, spare] = currentIdsOf(institution, party);
     if (!known) assertOpen('borrower', found.get(usual) ?? found.get(spare));
     const loan =
       known ??
       new Loan(institution, party, {
-        ...pricingFor(asked, agreement),
+        ...pricingFor(input, agreement),
         ...{ firstDay: asOf, number, isImported: true },
         hasSpareCurrent: (currentId ?? (found.has(usual) ? usual : spare)) === spare,
       });
@@ -251,7 +277,7 @@ export class LoanImport {
       arrears,
       arrearsInterest,
       fees,
-      arrearsSince: BigInt(asked.arrearsSince ?? 0),
+      arrearsSince: BigInt(input.arrearsSince ?? 0),
     };
     const event = { kind: 'import', day: asOf, amount: principal, imported } as const;
     return { state, event, isKnown: Boolean(known), accounts };
@@ -269,8 +295,9 @@ const EMPTY = { debitsPosted: 0n, creditsPosted: 0n };
 const LOANS_AT_ONCE = 128;
 
 /**
- * Gives false if the loan has its first step already. Only the mark can tell that, since another writer
- * may have taken the head's id. That is derived while it can be, so that a salvage knows a repeat.
+ * Books the import's chain. Returns false if the loan already has its first event. Only the version
+ * record proves that, because another program may have taken the id of the first transfer. That id
+ * is derived where possible, so that a salvage after a disaster recognises a repeated import.
  */
 async function sendImport(
   loan: Loan,
@@ -279,6 +306,7 @@ async function sendImport(
   rest: readonly NewTransfer[],
 ): Promise<boolean> {
   const { secret, clock } = loan.institution;
+  // Stored ids derive from this name, so it must never change.
   const name = `the import of account ${loan.account('undrawn')}`;
   const ids = [name, `${secret}/${name}`].map((one) => derivedId(loan.contract.firstDay, one, 0));
   for (let tries = 0; ; tries += 1) {
@@ -291,18 +319,10 @@ async function sendImport(
   }
 }
 
-/** Gives what an import on that day would have rested on. */
-export function presentOn({ firstDay }: Institution, present: Present, day: Day): Present {
-  if (!isWithin(day, firstDay, present.today))
-    refuse(
-      'as-of',
-      `must be from ${formatDay(firstDay)} to the open day ${formatDay(present.today)}`,
-    );
-  if (day === present.today) return present;
-  return { ...present, today: day, terms: present.terms.filter(({ from }) => from <= day) };
-}
-
-/** The interest before the step's day was the other system's, and that of the days since is income. */
+/**
+ * Computes an import's transfers. Interest before the as-of day is credited to the `migration`
+ * account, and later interest to income.
+ */
 function settleImport(state: LoanState, event: NewLoanEvent, migration: bigint): Settlement {
   const settledOn = (today: Day) => {
     const settled = settle({ ...state, today }, () => event, migration)!;
@@ -325,8 +345,8 @@ function settleImport(state: LoanState, event: NewLoanEvent, migration: bigint):
 }
 
 /**
- * Does what the work of the days since the loan's figures would have done, which is past. The next
- * work names a loan that refuses its collection.
+ * Books the backdated rates and collections that a newly imported loan has missed since its as-of
+ * day. Refusals are ignored here, because the next end-of-day processing reports them.
  */
 async function catchUp({ state, event }: Prepared, isNew: boolean): Promise<void> {
   const { history, today, backdated } = state;
@@ -338,7 +358,7 @@ async function catchUp({ state, event }: Prepared, isNew: boolean): Promise<void
   );
   const lacksRate = backdated.some(({ to }) => to > event.day);
   if (days.length === 0 && !lacksRate) return;
-  // A loan that came on an earlier day has had the daily work.
+  // A loan imported on an earlier day has had its end-of-day processing.
   if (!isNew && payoutIn((await readHistory(loan)).events)?.bookedOn !== today) return;
   if (lacksRate) await repriceStep(loan, state);
   for (const day of days) await collect([loan], day);
@@ -355,9 +375,12 @@ function hasValidName({ party, number }: RunningLoan): boolean {
   return party > 0n && party < 2n ** 64n - 2n && isWithin(number, 1, LOAN_NUMBER_MAX);
 }
 
-/** A repeat must bring the same figures. They are not stored as they were given, so a hash of them is. */
-function fingerprintOf(asked: RunningLoan): number {
-  const figures = Object.entries(asked).filter(([name]) => name !== 'asOf');
+/**
+ * Returns a 32-bit hash of a loan's import data. It is stored with the loan, to detect a repeated
+ * import with other values.
+ */
+function fingerprintOf(input: RunningLoan): number {
+  const figures = Object.entries(input).filter(([name]) => name !== 'asOf');
   const given = figures.filter(([name, value]) =>
     name === 'fixedRate' || name === 'margin' ? value !== undefined : Boolean(value),
   );

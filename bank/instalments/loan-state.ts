@@ -14,21 +14,24 @@ import { type History, readHistory, replay } from './history.ts';
 import type { LoanEvent, NewLoanEvent } from './steps.ts';
 
 /**
- * The read set from which an instalment loan's next event is computed. The history is read first, so
- * the booking fails on its version number if the loan changed during or after the reads.
+ * The read set from which an instalment loan's next event is computed. The history is read first,
+ * so the booking fails on its version number if the loan changed during or after the reads.
  */
 export interface LoanState extends Present {
   readonly history: History;
   readonly uncharged: Uncharged;
   /** The rates at which the institution's daily interest totals have accrued this loan. */
   readonly pricing: Pricing;
-  /** The borrower's current account, the loan's account for fees, and those memo accounts that exist. */
+  /**
+   * The borrower's current account, the loan's account for fees, and those memo accounts that
+   * exist.
+   */
   readonly accounts: readonly Account[];
   /**
-   * Money that reached the current account by the end of a due day (`key`), and is not collected yet.
-   * Read only for an order with `takesTimely`.
+   * Money that reached the current account by the end of a due day (`key`), and is not collected
+   * yet. Read only for an order with `takesOnTime`.
    */
-  readonly timely?: Share | undefined;
+  readonly onTime?: Share | undefined;
 }
 
 /** Reads the state from which an instalment loan's next event is computed. */
@@ -41,12 +44,17 @@ export async function readLoan(loan: Loan): Promise<LoanState> {
   return { ...present, history, uncharged: recent, pricing, accounts: recent.accounts };
 }
 
-/** Whether no event was booked since `state` was read, which means that its reads are consistent. */
+/**
+ * Whether no event was booked since `state` was read, which means that its reads are consistent.
+ */
 export async function isCurrent({ history: { loan, version } }: LoanState): Promise<boolean> {
   return (await nextVersion(loan)).number === version.number;
 }
 
-/** Returns one of the loan's accounts as it was read, or undefined for a memo account that does not exist. */
+/**
+ * Returns one of the loan's accounts as it was read, or undefined for a memo account that does not
+ * exist.
+ */
 export function accountIn(state: LoanState, name: Parameters<Loan['account']>[0]) {
   const wanted = state.history.loan.account(name);
   return state.accounts.find(({ id }) => id === wanted);

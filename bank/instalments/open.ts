@@ -10,17 +10,17 @@ import { type Agreement, assertAgreement } from '../schedule/agreement.ts';
 import { type NewSchedule, scheduleOf } from '../schedule/plan.ts';
 import { agreementOf, timingIn, userDataOfAgreement } from './agreement.ts';
 
-/** Without `start` the schedule starts on the day of opening. */
+/** Request to open an instalment loan. `start` defaults to the day of opening. */
 export interface NewInstalmentLoan extends NewSchedule {
   readonly party: bigint;
-  /** The borrower's loans have different numbers, 1 to 999. */
+  /** The loan's number, 1 to 999, unique among the borrower's loans. */
   readonly number: number;
   readonly product: number;
-  /** One draw pays out this much at most. */
+  /** Maximum amount of the loan's single payout, in minor units. */
   readonly principal: bigint;
-  /** The loan pays this many millionths a year on top of its product's rate. @default 0 */
+  /** Added to the product's rate, in millionths a year. @default 0 */
   readonly margin?: number;
-  /** The loan has this yearly rate for good, in place of its product's. */
+  /** A fixed yearly rate, in millionths, that replaces the product's rate. */
   readonly fixedRate?: number;
 }
 
@@ -30,7 +30,10 @@ const NAMES = {
   firstDue: 'first-due',
 } as const;
 
-/** A repeated call changes nothing, also on a later day, and completes a call that broke off. */
+/**
+ * Opens an instalment loan, without paying it out. Idempotent, also on a later day: a repeat
+ * completes an interrupted call.
+ */
 export async function openInstalmentLoan(
   institution: Institution,
   asked: NewInstalmentLoan,

@@ -29,7 +29,10 @@ import { readHistory } from './history.ts';
 import type { LoanState } from './loan-state.ts';
 import { isPayment, type NewLoanEvent, payoutIn, RepaymentFlag, STEP_AMOUNT_MAX } from './steps.ts';
 
-/** `day` is that of a correction. */
+/**
+ * Pays out an instalment loan, which is possible only once. Undrawn credit lapses. `day` backdates
+ * the payout.
+ */
 export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Receipt> {
   const { id, amount, note } = order;
   const [granted, payout] = transfersOfDraw(loan, order) as [NewTransfer, NewTransfer];
@@ -76,7 +79,10 @@ export function chargeFeeStep(loan: Loan, order: Order): Promise<BookedOrder> {
   return bookStep(loan, { what: 'the fee', head: feeOf(loan, order), note, decide });
 }
 
-/** `day` is that of a correction. A repayment on a loan that is written off is a recovery. */
+/**
+ * Describes a repayment of an instalment loan for `bookEvent`. `day` backdates it. On a written-off
+ * loan it becomes a recovery.
+ */
 export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): StepOrder {
   const { id, amount, note, paysIn = false, lowersInstalment = false } = repayment;
   assert(amount > 0n, 'the amount of a repayment has been checked');
@@ -90,7 +96,7 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
     userData32: day ?? 0,
   };
   const decide = (
-    { history: { events }, accounts, today, timely }: LoanState,
+    { history: { events }, accounts, today, onTime }: LoanState,
     { payOff }: Amortization,
   ): NewLoanEvent | BankError => {
     if (claimIn(loan, accounts) !== null) return { kind: 'recovery', day: today, amount };
@@ -100,7 +106,8 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
         'bad_input',
         `day: ${formatDay(day)} is outside the loan's days; take one from ${formatDay(first)}, when it was paid out or imported, to ${formatDay(today)}`,
       );
-    // No later step would bring the interest of a day that has ended and is not closed.
+    // A pay-off must wait until an ended day is closed, because no later event would charge that
+    // day's interest.
     const stale = amount < payOff ? null : staleDay(loan.institution, today, 'a pay-off', 0);
     const change = lowersInstalment && { change: { day: day ?? today, lowersInstalment } };
     return (
@@ -109,7 +116,7 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
         day: day ?? today,
         amount,
         ...change,
-        ...(timely && { shares: [{ ...timely, amount: min(timely.amount, amount) }] }),
+        ...(onTime && { shares: [{ ...onTime, amount: min(onTime.amount, amount) }] }),
       }
     );
   };
@@ -120,11 +127,14 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
   const graceMs = day === undefined ? GRACE_MS : 0;
   const mayFollowWriteOff = day === undefined;
   const needsVersion2 = lowersInstalment === true;
-  const rules = { graceMs, mayFollowWriteOff, needsVersion2, takesTimely: day === undefined };
+  const rules = { graceMs, mayFollowWriteOff, needsVersion2, takesOnTime: day === undefined };
   return { what, head, note, ...rules, decide, before };
 }
 
-/** A collection can be reversed too, by the id that the loan's standing lists. */
+/**
+ * Reverses a repayment, recovery or collection of an instalment loan. A collection's id is listed
+ * in the loan's schedule.
+ */
 export async function reverseStep(
   loan: Loan,
   { id, repaymentId, note }: Reversal,
@@ -154,7 +164,10 @@ export async function reverseStep(
   return { isNew: (await bookStep(loan, order)).isNew, day, amount };
 }
 
-/** A recovery's step has only the amount that was offered. */
+/**
+ * Reads whether a recovery was paid in, and how much it recovered. Its loan event stores only the
+ * amount offered.
+ */
 async function readRecovery(
   loan: Loan,
   id: bigint,
@@ -182,7 +195,7 @@ export async function writeOffStep(
   return bookStep(loan, { what: 'the write-off', head, note, graceMs: 0, decide, before });
 }
 
-/** Takes away the credit that is not drawn. */
+/** Returns the transfer that cancels the loan's undrawn credit, or none if there is none. */
 export function lapseOf({ history: { loan, version } }: LoanState): NewTransfer[] {
   const [left, granted] = [-unreservedOf(version.undrawn), loan.institution.own('granted')];
   return left > 0n ? [loan.transfer(TransferCode.limit, version.undrawn.id, granted, left)] : [];

@@ -14,7 +14,9 @@ import type { Amortization } from '../schedule/amortization.ts';
 import type { Earnings } from '../schedule/lateness.ts';
 import { accountIn, type LoanState } from './loan-state.ts';
 
-/** Limit on the accrued, uncharged interest that a charge's user data can record, in minor units. */
+/**
+ * Limit on the accrued, uncharged interest that a charge's user data can record, in minor units.
+ */
 const UNCHARGED_MAX = 2n ** 50n;
 const EARNINGS = ['fees', 'interest'] as const;
 
@@ -31,7 +33,9 @@ interface LoanTotals extends Record<'paid' | 'shifted' | 'waived' | 'lost', Debt
   readonly lostSuspended: Earnings;
 }
 
-/** Returns a copy of the loan's running totals, which later changes of `amortization` do not affect. */
+/**
+ * Returns a copy of the loan's running totals, which later changes of `amortization` do not affect.
+ */
 export function totalsOf(amortization: Amortization): LoanTotals {
   const { owed, paid, shifted, waived, lost, lostSuspended, refunded, capitalised } = amortization;
   const { fees, interest } = amortization.suspended;
@@ -47,8 +51,9 @@ export function totalsOf(amortization: Amortization): LoanTotals {
 }
 
 /**
- * Returns the transfers that take a loan's accounts from the totals `was` to those of `now`. Payments get
- * `valueDay` as their value date. Interest that the daily totals have not accrued goes to `income`.
+ * Returns the transfers that take a loan's accounts from the totals `was` to those of `now`.
+ * Payments get `valueDay` as their value date. Interest that the daily totals have not accrued goes
+ * to `income`.
  */
 export function postingsSince(
   was: LoanTotals,
@@ -81,21 +86,28 @@ export function postingsSince(
   ];
 }
 
-/** Returns the transfers for what was reallocated to, paid of and written off of one debt. Some may be of 0. */
+/**
+ * Returns the transfers for what was reallocated to, paid of and written off of one debt. Some may
+ * be of 0.
+ */
 function debtPostings(loan: Loan, debt: Debt, was: LoanTotals, is: LoanTotals, valueDay: Day) {
   const { loss, payment, returned } = TransferCode;
   const account = loan.account(ACCOUNT_OF_DEBT[debt]);
   const shifted = is.shifted[debt] - was.shifted[debt];
   const paid = is.paid[debt] - was.paid[debt] - shifted;
   return [
-    // A reallocation passes through fee income, because the current account may be blocked or overdrawn.
+    // A reallocation passes through fee income, because the current account may be blocked or
+    // overdrawn.
     loan.transfer(TransferCode.shifted, loan.institution.own('feeIncome'), account, shifted),
     loan.transfer(paid < 0n ? returned : payment, loan.account('current'), account, paid),
     loan.transfer(loss, loan.institution.own('losses'), account, is.lost[debt] - was.lost[debt]),
   ].map((one) => ({ ...one, userData32: valueDay }));
 }
 
-/** Returns the transfers to and from the loan's suspense (non-accrual) account, credits first. Some may be of 0. */
+/**
+ * Returns the transfers to and from the loan's suspense (non-accrual) account, credits first. Some
+ * may be of 0.
+ */
 function suspensePostings(loan: Loan, was: LoanTotals, is: LoanTotals): NewTransfer[] {
   const code = TransferCode.suspended;
   const [suspense, losses] = [loan.account('suspense'), loan.institution.own('losses')];
@@ -110,9 +122,10 @@ function suspensePostings(loan: Loan, was: LoanTotals, is: LoanTotals): NewTrans
 }
 
 /**
- * Returns the transfers that charge `amount` of interest. The daily totals have accrued interest on the
- * principal as booked, which differs from the borrower's by rounding and by backdated events. So the charge
- * clears all that was accrued, except the interest still `running`, and posts the difference to `income`.
+ * Returns the transfers that charge `amount` of interest. The daily totals have accrued interest on
+ * the principal as booked, which differs from the borrower's by rounding and by backdated events.
+ * So the charge clears all that was accrued, except the interest still `running`, and posts the
+ * difference to `income`.
  */
 function interestPostings(state: LoanState, amount: bigint, running: bigint, income: bigint) {
   const { history, uncharged, pricing, terms, today } = state;
@@ -133,7 +146,9 @@ function interestPostings(state: LoanState, amount: bigint, running: bigint, inc
   ];
 }
 
-/** Returns the transfer, possibly of 0, that brings one of the loan's memo accounts to `balance`. */
+/**
+ * Returns the transfer, possibly of 0, that brings one of the loan's memo accounts to `balance`.
+ */
 export function memoTransfer(state: LoanState, name: 'overdue' | 'ownTerms', balance: bigint) {
   const { loan } = state.history;
   const [account, contra] = [accountIn(state, name), loan.institution.own('arrearsContra')];
@@ -141,7 +156,9 @@ export function memoTransfer(state: LoanState, name: 'overdue' | 'ownTerms', bal
   return loan.transfer(TransferCode.memo, loan.account(name), contra, change);
 }
 
-/** Moves the transfers that lower a debt to the end, so that no debt goes below 0 within the chain. */
+/**
+ * Moves the transfers that lower a debt to the end, so that no debt goes below 0 within the chain.
+ */
 export function debitsFirst(loan: Loan, transfers: readonly NewTransfer[]): NewTransfer[] {
   const debts = DEBTS.map((debt) => loan.account(ACCOUNT_OF_DEBT[debt]));
   const lowers = ({ creditAccountId }: NewTransfer) => Number(debts.includes(creditAccountId));

@@ -1,5 +1,5 @@
-// An institution switches to a newer version of the loan rules only when that first matters, because
-// the switch locks out programs of earlier releases.
+// An institution switches to a newer version of the loan rules only when that first matters,
+// because the switch locks out programs of earlier releases.
 import { isDeepStrictEqual } from 'node:util';
 import {
   enterVersion3,
@@ -12,17 +12,26 @@ import { hasRulesV3, type RuleDates } from '../schedule/rule-versions.ts';
 import { amortizationWith, eventsWith, type LoanState } from './loan-state.ts';
 import type { NewLoanEvent } from './steps.ts';
 
-/** The versions of the institution's stored format (books) without which a loan order can't be booked. */
+/**
+ * The versions of the institution's stored format (books) without which a loan order can't be
+ * booked.
+ */
 export interface NeededVersions {
-  /** True if programs of release 0.3.0 would overlook the order, so that version 2 must lock them out. */
+  /**
+   * True if programs of release 0.3.0 would overlook the order, so that version 2 must lock them
+   * out.
+   */
   readonly needsVersion2?: boolean;
-  /** True if programs of release 0.4.0 would overlook the order, so that version 3 must lock them out. */
+  /**
+   * True if programs of release 0.4.0 would overlook the order, so that version 3 must lock them
+   * out.
+   */
   readonly needsVersion3?: boolean;
 }
 
 /**
- * Switches the institution to newer loan rules if the order needs them, or they change the outcome of
- * `event`. Returns true after a switch: `state` is then out of date, and must be read again.
+ * Switches the institution to newer loan rules if the order needs them, or they change the outcome
+ * of `event`. Returns true after a switch: `state` is then out of date, and must be read again.
  */
 export async function switchRules(state: LoanState, order: NeededVersions, event: NewLoanEvent) {
   const { institution } = state.history.loan;
@@ -33,7 +42,9 @@ export async function switchRules(state: LoanState, order: NeededVersions, event
   return true;
 }
 
-/** Whether the institution lacks rules version 2, and they would change the schedule after `event`. */
+/**
+ * Whether the institution lacks rules version 2, and they would change the schedule after `event`.
+ */
 function v2Matters(state: LoanState, event: NewLoanEvent): boolean {
   if (Number.isFinite(state.rulesV2From)) return false;
   return changesSchedule(state, event, { rulesV2From: state.today });

@@ -29,43 +29,52 @@ type Shared =
   | 'balloon'
   | 'dayOfMonth';
 
-/** A loan as another system has it. It needs `count`, `instalment` or both. */
+/**
+ * A running loan to import from another system. It needs `count`, `instalment` or both. Amounts are
+ * in minor units.
+ */
 export interface RunningLoan extends Pick<NewInstalmentLoan, Shared> {
-  /** All principal that is left, whether it is overdue or not. */
+  /** All outstanding principal, including what is overdue. */
   readonly principal: bigint;
   readonly nextDue: Day;
-  /** So many instalments are yet to fall due. */
+  /** Number of instalments that have not fallen due yet. */
   readonly count?: number;
-  /** The other system would collect this much on the next due day. */
+  /** Amount that the other system would collect on the next due day. */
   readonly instalment?: bigint;
-  /** The next instalment has the interest from this day on. The default is the due day before. */
+  /** First day whose interest the next instalment includes. Defaults to the previous due day. */
   readonly interestFrom?: Day;
-  /** Instalments that have fallen due lack this much, of which `arrearsInterest` is interest. */
+  /** Unpaid amount of the instalments that have fallen due. It includes `arrearsInterest`. */
   readonly arrears?: bigint;
   readonly arrearsInterest?: bigint;
-  /** The oldest of them fell due on this day. */
+  /** Due day of the oldest unpaid instalment. */
   readonly arrearsSince?: Day;
   readonly fees?: bigint;
   /**
-   * The figures are those of this day's morning. The default is the day as of which an import with
-   * the same key has begun, and without one the open day.
+   * The day at whose start the amounts are valid. Defaults to the as-of day of an earlier import
+   * with the same key, or else to the open business day.
    */
   readonly asOf?: Day;
 }
 
-/** A last instalment may be this much larger than the others, in place of one more that is tiny. */
-const LAST_SHARE_MORE = 0.05;
-/** A weekend with holidays moves a due day by up to so many days. */
+/** Ratio by which the last instalment may exceed the others, to avoid a further, tiny one. */
+const LAST_EXCESS_RATIO = 0.05;
+/**
+ * Maximum number of days by which a weekend and holidays can have moved a due day in the other
+ * system.
+ */
 const MOVED_DAYS_MAX = 4;
 
-/** An old core may have moved one due day off a holiday. The loan here has no such days, and keeps its own. */
-export function onDueDay(asked: RunningLoan): RunningLoan {
-  const { nextDue, dayOfMonth, step } = asked;
-  if (dayOfMonth === undefined || step !== 'months') return asked;
+/**
+ * Moves `nextDue` back to `dayOfMonth` if the other system had shifted it for a holiday. Due days
+ * here never shift.
+ */
+export function onDueDay(loan: RunningLoan): RunningLoan {
+  const { nextDue, dayOfMonth, step } = loan;
+  if (dayOfMonth === undefined || step !== 'months') return loan;
   const timing = { start: 0, count: 1, every: 1, step, firstDue: nextDue, dayOfMonth };
   const near = [0, 1, 2].map((number) => dueDay(timing, number));
   const own = near.find((day) => Math.abs(day - nextDue) <= MOVED_DAYS_MAX);
-  return { ...asked, nextDue: own ?? nextDue };
+  return { ...loan, nextDue: own ?? nextDue };
 }
 
 export function pricingFor(
@@ -80,31 +89,34 @@ export function pricingFor(
   };
 }
 
+/**
+ * Validates a running loan, and returns the agreement for its remaining instalments. Throws
+ * `bad_input`.
+ */
 export function agreementFor(
   institution: Institution,
-  asked: RunningLoan,
+  loan: RunningLoan,
   present: Present,
 ): Agreement {
   const { today } = present;
-  const { principal, nextDue, instalment, arrears = 0n, arrearsInterest = 0n } = asked;
-  const { arrearsSince, product } = asked;
+  const { principal, nextDue, instalment, arrears = 0n, arrearsInterest = 0n } = loan;
+  const { arrearsSince, product } = loan;
   const terms = termsToOpenWith(institution, present, product);
   const { dayCount, rounding, repayment, early = 'next' } = terms;
-  if (!isWithin(asked.margin ?? 0, -RATE_MAX, RATE_MAX))
-    refuse('margin', 'must be -1000% to 1000%');
+  if (!isWithin(loan.margin ?? 0, -RATE_MAX, RATE_MAX)) refuse('margin', 'must be -1000% to 1000%');
   if (nextDue < today)
     refuse(
       'next-due',
-      `${asked.dayOfMonth ? `its due day ${formatDay(nextDue)} ` : ''}lies before ${formatDay(today)}, the day of the import; give the next day that is to come, and what is unpaid as arrears`,
+      `${loan.dayOfMonth ? `its due day ${formatDay(nextDue)} ` : ''}lies before ${formatDay(today)}, the day of the import; give the next day that is to come, and what is unpaid as arrears`,
     );
   for (const [field, amount] of Object.entries({
     instalment,
     arrears,
     'arrears-interest': arrearsInterest,
-    fees: asked.fees,
+    fees: loan.fees,
   }))
     if (amount) assertAmount(field, amount);
-  if (asked.arrears === undefined && arrearsSince !== undefined)
+  if (loan.arrears === undefined && arrearsSince !== undefined)
     refuse('arrears', 'missing, although they have a first day; give what is overdue, or 0');
   if (arrearsInterest > arrears)
     refuse('arrears-interest', 'is more than the arrears, of which it is a part');
@@ -118,31 +130,31 @@ export function agreementFor(
       'arrears-since',
       'must be the due day of the oldest unpaid instalment, up to the day of the import and before the next due day',
     );
-  if (asked.count === undefined && !instalment)
+  if (loan.count === undefined && !instalment)
     refuse('count', 'missing; give the instalments that are left, or their size');
-  const schedule = scheduleOf(
-    { ...asked, count: asked.count ?? 1, firstDue: nextDue },
-    nextDue - 1,
-  );
+  const schedule = scheduleOf({ ...loan, count: loan.count ?? 1, firstDue: nextDue }, nextDue - 1);
   const rules = { ...schedule, dayCount, rounding, repayment, early };
   const notDue = principal - arrears + arrearsInterest;
   assertAgreement(rules, notDue);
-  const start = asked.interestFrom ?? Math.min(dueDay(rules, 0), today);
+  const start = loan.interestFrom ?? Math.min(dueDay(rules, 0), today);
   if (start > today || !isWithin(nextDue - start, 1, WAIT_DAYS_MAX))
     refuse('interest-from', 'must be before the next due day, and not after the day of the import');
   const agreement = {
     ...rules,
     start,
-    count: asked.count ?? countFor({ ...rules, start }, asked, notDue, present),
+    count: loan.count ?? countFor({ ...rules, start }, loan, notDue, present),
   };
   assertAgreement(agreement, notDue);
   return agreement;
 }
 
-/** Gives the number of equal instalments that repay the principal, at the first year's mean rate. */
+/**
+ * Returns the number of equal instalments of the given size that repay `principal`, at the mean
+ * rate of 12 periods.
+ */
 function countFor(
   agreement: Agreement,
-  asked: RunningLoan,
+  loan: RunningLoan,
   principal: bigint,
   { terms, today }: Present,
 ): number {
@@ -151,20 +163,20 @@ function countFor(
   if (agreement.balloon >= principal)
     refuse('count', 'missing; a loan that is all balloon needs it');
   const periods = 12;
-  const now = [{ ...termsOn(terms, asked.product, today)!, from: 0 }];
-  const parts = costOfDays(
+  const now = [{ ...termsOn(terms, loan.product, today)!, from: 0 }];
+  const cost = costOfDays(
     now,
-    pricingFor(asked, agreement),
+    pricingFor(loan, agreement),
     dueDay(agreement, 1),
     dueDay(agreement, 1 + periods) - 1,
   );
-  const rate = Number(parts) / Number(UNIT_PARTS) / periods;
-  const [size, balloon] = [Number(asked.instalment), Number(agreement.balloon)];
+  const rate = Number(cost) / Number(UNIT_PARTS) / periods;
+  const [size, balloon] = [Number(loan.instalment), Number(agreement.balloon)];
   const exact =
     rate === 0
       ? (Number(principal) - balloon) / size
       : Math.log((size - balloon * rate) / (size - Number(principal) * rate)) / Math.log1p(rate);
-  const count = Math.max(1, Math.ceil(exact - LAST_SHARE_MORE));
+  const count = Math.max(1, Math.ceil(exact - LAST_EXCESS_RATIO));
   if (count <= INSTALMENTS_MAX && exact >= 0) return count;
   return refuse(
     'instalment',

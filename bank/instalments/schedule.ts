@@ -14,52 +14,86 @@ import { changesIn, type LoanChange, withReasons } from './changes.ts';
 import { type History, lastDayOf, type Payment, readHistory, replay } from './history.ts';
 import { eventsInForce, type LoanEvent, payoutIn } from './steps.ts';
 
-/** An instalment loan stands so on a day, after that day's payments. */
+/**
+ * An instalment loan's schedule and position on `day`, after that day's payments. Amounts are in
+ * minor units.
+ */
 export interface LoanSchedule {
   readonly day: Day;
   readonly agreement: Agreement;
-  /** The loan was opened for this much. */
+  /** The amount for which the loan was opened, or the principal with which it was imported. */
   readonly principal: bigint;
-  /** The yearly rate on that day, in millionths. */
+  /** The loan's yearly interest rate on `day`, in millionths. */
   readonly rate: number;
-  /** This was paid out, or null. The schedule of a loan that is not paid out is that of its limit. */
+  /**
+   * Day and amount of the payout, or null before it. Until then the schedule assumes a payout of
+   * the full principal.
+   */
   readonly drawn: { readonly day: Day; readonly amount: bigint } | null;
-  /** This supposes that what is overdue is paid on the day, and all else when it falls due. */
+  /**
+   * All instalments, assuming that arrears are paid on `day` and everything else on its due day.
+   */
   readonly instalments: readonly Instalment[];
-  /** The last of them is due on this day. Any later ones have only the interest after it. */
+  /**
+   * Due day of the last regular instalment. Later entries of `instalments` contain only interest
+   * accrued after it.
+   */
   readonly lastDue: Day;
-  /** These stand, in the order of the days from which they count. */
+  /**
+   * The payments that are not reversed, ordered by value date, each with its allocation to the
+   * debts.
+   */
   readonly payments: readonly Pick<Payment, 'id' | 'kind' | 'day' | 'amount' | keyof Debts>[];
-  /** These have been charged by the day, the oldest first. */
+  /** The fees and late charges charged up to `day`, oldest first. */
   readonly fees: readonly Fee[];
-  /** `interest` is what has fallen due, and `running` what has not. */
+  /**
+   * Outstanding debts. `interest` has fallen due, and `running` is interest accrued but not yet
+   * due.
+   */
   readonly owed: Debts & { readonly running: bigint };
-  /** Instalments that have fallen due lack this much. */
+  /** Unpaid principal and interest of the instalments that have fallen due. */
   readonly due: bigint;
   readonly daysPastDue: number;
-  /** This amount ends the loan on the day, with the late charges up to then if nothing else is paid. */
+  /**
+   * Amount that repays the loan in full on `day`, including late charges up to then if nothing else
+   * is paid.
+   */
   readonly payOff: bigint;
-  /** The books have the loan's interest through this day. */
+  /** Last day whose interest has been posted to the loan's accounts. */
   readonly chargedThrough: Day;
-  /** All else is as it was just before the write-off on this day. */
+  /**
+   * Day of the write-off, or null. If set, the other fields show the loan as it was just before the
+   * write-off.
+   */
   readonly writtenOffOn: Day | null;
-  /** All that the lender has done to the loan, in the order of booking, whatever the day. */
+  /**
+   * All of the lender's actions on the loan, in the order of booking, including those after `day`.
+   */
   readonly changes: readonly LoanChange[];
-  /** The loan's own rate on that day is fixed, and does not follow the product's. */
+  /** True if the loan's rate on `day` is fixed, and does not follow the product's rate. */
   readonly isFixed: boolean;
-  /** The loan pays this on top of its product's rate, unless its own is fixed. */
+  /** Added to the product's rate, in millionths a year. 0 if the loan's rate is fixed. */
   readonly margin: number;
-  /** Late fees and penalty interest have come to this much in all, whether it is paid or not. */
+  /** Total of the late fees and penalty interest charged, paid or not. */
   readonly lateCharges: bigint;
-  /** This much of the interest and penalty that is owed is no income until it is paid. */
+  /**
+   * Owed interest and penalty interest in suspense (non-accrual), which is not income until it is
+   * paid.
+   */
   readonly suspended: bigint;
   readonly cancelledOn: Day | null;
 }
 
-/** Each period after the last due day costs a row, so a day may lie only this far beyond. */
+/**
+ * Limit on how many days after the last due day, or today, a schedule can be requested. Each
+ * further period adds a row.
+ */
 const DAYS_AHEAD_MAX = 3_660;
 
-/** Works the loan out for any day, by default the open one. */
+/**
+ * Reads an instalment loan, and computes its schedule as of the day `on`. The default is the open
+ * business day.
+ */
 export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> {
   const { institution, contract } = loan;
   if (contract.instalments === undefined)
@@ -138,7 +172,10 @@ export async function scheduleFrom(
   };
 }
 
-/** Gives the late fees that today's work will charge, if it has not run yet. */
+/**
+ * Returns the late fees that end-of-day processing will still charge today, or 0 if it has already
+ * run.
+ */
 async function feesToCome(
   { institution }: Loan,
   amortization: Amortization,

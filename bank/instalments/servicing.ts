@@ -1,4 +1,5 @@
-// The orders by which a lender changes an instalment loan, and none of which is a payment.
+// Loan servicing: the lender's orders that change an instalment loan, such as new terms, waivers,
+// refunds and undoing.
 
 import { formatId } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
@@ -37,17 +38,19 @@ import {
   userDataOfChange,
 } from './steps.ts';
 
+/** A loan order that gives an instalment loan new terms. `id` makes it idempotent. */
 export interface NewTerms extends Omit<Change, 'day'> {
   readonly id: bigint;
-  /** The terms hold from this day, which may be past or future. The default is the open day. */
+  /** First day of the new terms, which may be past or future. Defaults to the open business day. */
   readonly from?: Day | undefined;
-  /** Its text is listed as the reason. */
+  /** Transfer note whose text the loan's schedule lists as the reason for the change. */
   readonly note?: OrderNote | undefined;
 }
 
+/** A loan order that undoes an earlier one. `id` makes it idempotent. */
 export interface Undoing {
   readonly id: bigint;
-  /** The id of new terms, a waiver, a refund or a write-off. The default is the write-off. */
+  /** Id of the new terms, waiver, refund or write-off to undo. Defaults to the loan's write-off. */
   readonly orderId?: bigint | undefined;
   readonly note?: OrderNote | undefined;
 }
@@ -59,11 +62,15 @@ const UNDOABLE: readonly LoanEvent['kind'][] = [
   'refund',
   'write-off',
 ];
-/** A waiver or refund has a row for each of its fees, and must fit into one chain. */
+/**
+ * Maximum number of fees in one waiver or refund. Each needs a transfer, and all must fit into one
+ * atomic chain.
+ */
 const SHARES_MAX = 4_000;
 
 export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms): StepOrder {
-  // All that does not depend on the day must hold before it is packed.
+  // Validate all that does not depend on the business day now, because the terms must fit their
+  // bits to be packed.
   const earliest = Math.min((terms.nextDue ?? LAST_DAY) - 1, terms.pauseUntil ?? LAST_DAY);
   assertChange({ ...terms, day: from ?? (earliest < LAST_DAY - 1 ? earliest : 1) });
   const decide = (state: LoanState, amortization: Amortization): NewLoanEvent | BankError => {
@@ -126,7 +133,10 @@ export function refundStep(loan: Loan, refund: FeeRefund): Promise<AmountReceipt
   return bookRelief(loan, { what: 'the refund', head, note, needsVersion3: true, decide });
 }
 
-/** `amountOf` is told how much can be given up of all fees, or of the one with this name. */
+/**
+ * Returns the event that waives or refunds fees, or a refusal. `amountOf` gets the most that is
+ * possible, of all fees or of the one called `name`, and returns the amount to take.
+ */
 function reliefEvent(
   relief: Relief,
   day: Day,
@@ -179,7 +189,10 @@ export function paidOut(loan: Loan): BankError {
   );
 }
 
-/** The loan then stands as if the order had never been given, so a write-off's days cost interest again. */
+/**
+ * Undoes new terms, a waiver, a refund or a write-off of an instalment loan, as if it had never
+ * been booked. So the days since an undone write-off accrue interest.
+ */
 export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing): Promise<Receipt> {
   const { claim } = await readCredit(loan);
   const refusal = await refusalToUndo(loan, claim);
@@ -212,7 +225,10 @@ export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing):
   return bookStep(loan, { what: 'the undoing', head, note, ...rules, decide, after });
 }
 
-/** Gives a loan the backdated rates of its product, unless it has them. Gives true if this call has booked that. */
+/**
+ * Applies the product's backdated rates to an instalment loan that is still missing some. Returns
+ * whether this call booked that.
+ */
 export async function repriceStep(loan: Loan, { backdated, today }: Present): Promise<boolean> {
   const { product, instalments } = loan.contract;
   const { events } = await readHistory(loan);
@@ -225,7 +241,8 @@ export async function repriceStep(loan: Loan, { backdated, today }: Present): Pr
     .slice(known)
     .some((rate) => rate.product === product && rate.to > first);
   if (!follows || !isAffected || inForce.some(({ kind }) => kind === 'write-off')) return false;
-  // By this id a salvage knows a repricing that was repeated.
+  // The derived id lets a salvage after a disaster recognise a repeated repricing. Never change
+  // this string.
   const name = `the backdated rate ${backdated.length} of account ${loan.account('undrawn')}`;
   const head = recordOf(loan, TransferCode.repriced, derivedId(today, name, 0), 0n);
   return (

@@ -35,7 +35,7 @@ class Books {
   readonly loan: Loan;
   today = START;
   events: LoanEvent[] = [];
-  /** The totals have taken so many parts to the income. */
+  /** Interest that the daily totals have booked as income, in fractions of a minor unit. */
   totals = 0n;
   charged = { through: START - 1, carried: 0n, dropped: 0n };
   readonly #balances = new Map<bigint, bigint>();
@@ -335,7 +335,7 @@ const event = (gap: number, more: Partial<Life['events'][number]>): Life['events
   ...{ rate: undefined, count: undefined, arrears: undefined, ...more },
 });
 
-it('has the same suspense however often the loan was worked out on the way', () => {
+it('has the same suspense however often the loan was replayed on the way', () => {
   const late = { penaltyRate: 0, fee: 0n, feeDays: 0, nonAccrualDays: 1 };
   const [moved, dearer] = [
     event(0, { move: { nextDue: 3 } }),
@@ -353,7 +353,7 @@ it('costs no more if the rest of an instalment that is partly paid comes early t
   });
 });
 
-it('nor if that rest comes before an earlier instalment has fallen due', () => {
+it('costs no more if the rest of a partly paid instalment comes before an earlier one is due', () => {
   live({
     ...{ ...PLAIN, count: 3, isMonthly: false, firstDays: 9, balloon: 400_00n },
     ...{ principal: 55_885_24n, rate: 183_621, dayCount: 'ACT/360', rounding: 'carry' },
@@ -361,7 +361,7 @@ it('nor if that rest comes before an earlier instalment has fallen due', () => {
   });
 });
 
-it('nor if that earlier instalment is one of interest alone', () => {
+it('costs no more if the rest of a partly paid instalment comes before an interest-only one is due', () => {
   live({
     ...{ ...PLAIN, count: 5, interestOnly: 2, firstDays: 39, balloon: 400_00n },
     ...{ principal: 29_884_65n, rate: 260_691, dayCount: 'ACT/360' },
@@ -369,7 +369,7 @@ it('nor if that earlier instalment is one of interest alone', () => {
   });
 });
 
-it('leaves no cent overdue if new terms meet interest that waits and interest that was paid ahead', () => {
+it('leaves no cent overdue if new terms meet deferred interest and prepaid interest', () => {
   const events = [
     event(5, { rate: 770, count: 4, arrears: 'capitalise' }),
     event(7, { kind: 'repay', share: 71n }),

@@ -32,21 +32,26 @@ import {
 /** A new event of an instalment loan, with the transfers that book it as one atomic chain. */
 export interface Settlement {
   readonly event: NewLoanEvent;
-  /** The version record: a transfer of 0 that stores the event and claims the loan's next version. */
+  /**
+   * The version record: a transfer of 0 that stores the event and claims the loan's next version.
+   */
   readonly record: NewTransfer;
   readonly transfers: NewTransfer[];
 }
 
-/** Kinds of events that change earlier days or the loan's start, and so need a replay from the start. */
+/**
+ * Kinds of events that change earlier days or the loan's start, and so need a replay from the
+ * start.
+ */
 const REPLAYED: readonly string[] = ['draw', 'import', 'reversal', 'repricing', 'change'];
 
 /**
- * Computes the transfers that bring an instalment loan's accounts up to today and through one new event.
- * Books nothing. The transfers of a draw, an import or a fee itself are left to the caller.
+ * Computes the transfers that bring an instalment loan's accounts up to today and through one new
+ * event. Books nothing. The transfers of a draw, an import or a fee itself are left to the caller.
  *
- * `decide` chooses the event, or returns a refusal, or null for nothing to do. It gets the loan as of
- * today, and whether time alone has brought something to book. Interest that the daily totals have
- * not accrued is credited to the account `income`.
+ * `decide` chooses the event, or returns a refusal, or null for nothing to do. It gets the loan as
+ * of today, and whether time alone has brought something to book. Interest that the daily totals
+ * have not accrued is credited to the account `income`.
  */
 export function settle(
   state: LoanState,
@@ -90,7 +95,10 @@ export function settle(
   return { event, record: { ...markOf(loan, version), ...userData }, transfers };
 }
 
-/** Returns `loan_differs` if an account's balance is not the replayed debt: another program has booked on it. */
+/**
+ * Returns `loan_differs` if an account's balance is not the replayed debt: another program has
+ * booked on it.
+ */
 function mismatchOf(state: LoanState, owed: Debts): BankError | null {
   const { loan } = state.history;
   const booked = {
@@ -107,7 +115,10 @@ function mismatchOf(state: LoanState, owed: Debts): BankError | null {
   );
 }
 
-/** Advances the loan to today. Returns whether it still has debt, and time alone has brought something to book. */
+/**
+ * Advances the loan to today. Returns whether it still has debt, and time alone has brought
+ * something to book.
+ */
 function advanceToToday(state: LoanState, amortization: Amortization): boolean {
   const [{ nextDue, capitalised }, shifted] = [amortization, amortization.shifted.fees];
   amortization.advanceTo(state.today);
@@ -120,7 +131,10 @@ function advanceToToday(state: LoanState, amortization: Amortization): boolean {
   return isBehind && amortization.payOff > 0n;
 }
 
-/** Returns the loan after `event`: `before`, changed in place, or a new replay if the event affects the past. */
+/**
+ * Returns the loan after `event`: `before`, changed in place, or a new replay if the event affects
+ * the past.
+ */
 function applyNewEvent(state: LoanState, before: Amortization, event: LoanEvent): Amortization {
   const isOfToday = event.day === state.today && !(isPayment(event) && event.shares);
   if (!isOfToday || REPLAYED.includes(event.kind)) return amortizationWith(state, event);
@@ -129,9 +143,9 @@ function applyNewEvent(state: LoanState, before: Amortization, event: LoanEvent)
 }
 
 /**
- * Returns the rate at which the daily interest totals must accrue this loan from today: its own rate, 0
- * while interest is paused or suspended, or null for the contract's rate. Returns undefined if that rate
- * is already recorded, or no principal is owed.
+ * Returns the rate at which the daily interest totals must accrue this loan from today: its own
+ * rate, 0 while interest is paused or suspended, or null for the contract's rate. Returns undefined
+ * if that rate is already recorded, or no principal is owed.
  */
 function rateToRecord(state: LoanState, events: readonly LoanEvent[], now: Amortization) {
   const { loan, accruals } = state.history;
@@ -144,8 +158,9 @@ function rateToRecord(state: LoanState, events: readonly LoanEvent[], now: Amort
 }
 
 /**
- * Returns the checkpoint that today's collection stores so that later replays can start there, or null.
- * Such a replay knows only the contract and the product's rates, so a loan with other rates gets none.
+ * Returns the checkpoint that today's collection stores so that later replays can start there, or
+ * null. Such a replay knows only the contract and the product's rates, so a loan with other rates
+ * gets none.
  */
 function checkpointOf(state: LoanState, { kind, day }: NewLoanEvent, after: Amortization) {
   const { history, backdated, today } = state;

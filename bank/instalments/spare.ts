@@ -1,5 +1,6 @@
-// A borrower's loans share one current account. A loan gives its own late charges back to an instalment
-// that lacks them (schedule/amortization.ts), but can't give them to another's. So it must not take that money.
+// A borrower's loans share one current account. A loan can reallocate its paid late charges to its
+// own overdue instalment, but not to another loan's. So a collection must not pay late charges with
+// money that another loan needs.
 import { availableOf } from '../../client/index.ts';
 import { max, min } from '../basics/bigint.ts';
 import { debitBalance } from '../basics/chart.ts';
@@ -10,7 +11,10 @@ import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { readHistory } from './history.ts';
 import { accountIn, amortizationOn, type LoanState } from './loan-state.ts';
 
-/** Gives how much a collection for this day may take, or undefined if no other loan needs the money. */
+/**
+ * Returns the most that a collection for `day` may take, so that late charges leave enough for the
+ * borrower's other loans. Undefined means no limit.
+ */
 export async function mostBesideOthers(state: LoanState, day: Day): Promise<bigint | undefined> {
   const [{ today }, { loan }] = [state, state.history];
   const available = availableOf(accountIn(state, 'current')!);
@@ -19,7 +23,7 @@ export async function mostBesideOthers(state: LoanState, day: Day): Promise<bigi
   const [own, then] = [amortizationOn(state, today), amortizationOn(state, day)];
   const urgent = min(urgentOf(own), urgentOf(then));
   if (own.fees.lateOwed === 0n || available <= urgent) return undefined;
-  // Money that is just what the loan asks for is meant for it.
+  // A balance of exactly what this loan asks for is meant for it.
   if (available === then.payable) return undefined;
   const others: Amortization[] = [];
   for (const one of await loansOf(loan.institution, loan.party))
@@ -29,12 +33,15 @@ export async function mostBesideOthers(state: LoanState, day: Day): Promise<bigi
   return urgent + spareOf(available, [own, ...others], today);
 }
 
-/** This much comes before the late charges. */
+/** Returns the debts that are paid before late charges: due instalments and ordinary fees. */
 function urgentOf({ due, owed, fees }: Amortization): bigint {
   return due + owed.fees - fees.lateOwed;
 }
 
-/** Gives what is left after all that is due, each loan's next instalment, and the later ones that are covered. */
+/**
+ * Returns what is left of `available` after all loans' due debts, each loan's next instalment, and
+ * as many later instalments as it covers in full.
+ */
 function spareOf(available: bigint, amortizations: readonly Amortization[], today: Day): bigint {
   let left = available;
   const later: { due: Day; lack: bigint }[] = [];

@@ -1,8 +1,7 @@
 /**
- * This folder books instalment loans. All that happens to one is a step, which books the loan's next version
- * (loans/version.ts) and is written into the version's mark. So the statement of one account is the loan's
- * whole history, and schedule/ works out the rest. A step's chain takes the books from the course
- * before it to the course after it (settle.ts).
+ * The events of an instalment loan, and their stored format. Each event is packed into a version
+ * record: a transfer of 0 on the loan's account for undrawn credit. So that account's statement is
+ * the loan's whole history.
  */
 import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
@@ -16,7 +15,10 @@ import type { Checkpoint } from '../schedule/beginning.ts';
 import { ARREARS_RULES, type Change } from '../schedule/change.ts';
 import type { Share } from '../schedule/fees.ts';
 
-/** Marks keep the place in this list, which has filled their four bits. */
+/**
+ * The kinds of loan events. A version record stores the index in 4 bits, and all 16 values are in
+ * use.
+ */
 const KINDS = [
   'checkpoint',
   'draw',
@@ -36,27 +38,42 @@ const KINDS = [
   'refund',
 ] as const;
 
+/**
+ * Something that happens to an instalment loan, such as a repayment or new terms, before it is
+ * booked.
+ */
 export interface NewLoanEvent {
   readonly kind: Exclude<(typeof KINDS)[number], 'checkpoint'>;
-  /** The step counts from this day. */
+  /** Value date: the day from which the event applies. */
   readonly day: Day;
   /**
-   * A reversal has the version of the step that it takes back, and a repricing the number of the
-   * institution's backdated rates that the loan now has. A write-off takes all, whatever this is.
+   * The event's amount in minor units, with exceptions. A reversal has the version number of the
+   * event that it reverses. A repricing has the number of the institution's backdated rates that
+   * now apply. A write-off takes all debts, whatever its amount.
    */
   readonly amount: bigint;
-  /** New terms have this in their head, and so may a repayment, which it follows. */
+  /**
+   * The new terms of a `change`, or of a repayment that lowers the instalments. Stored in the
+   * order's first transfer.
+   */
   readonly change?: Change;
-  /** An import has this in the rows that follow its mark. Its amount is all principal. */
+  /**
+   * An import's amounts besides the principal, which is `amount`. Stored in transfers right after
+   * the version record.
+   */
   readonly imported?: Imported;
   /**
-   * A refund has these in the rows that follow its mark, and so has a waiver of fees from version 3 on.
-   * A repayment may have one, whose key is a due day: so much of it was there by then, and counts from then.
+   * For a refund, and a fee waiver under rules version 3: the amount for each fee. For a repayment:
+   * the part that had arrived by the due day in `key`, and counts from then. Stored in transfers
+   * right after the version record.
    */
   readonly shares?: readonly Share[];
 }
 
-/** The rows of an import keep the place in this list. */
+/**
+ * The details of an imported loan. Each is stored in a transfer with its index as key, so never
+ * reorder them.
+ */
 const IMPORT_DETAILS = [
   'instalment',
   'arrears',
@@ -66,30 +83,57 @@ const IMPORT_DETAILS = [
 ] as const;
 export type Imported = Readonly<Record<(typeof IMPORT_DETAILS)[number], bigint>>;
 
+/** A booked event of an instalment loan. */
 export interface LoanEvent extends NewLoanEvent {
-  /** This is the caller's id of a draw or repayment. Other steps have that of their mark. */
+  /**
+   * Id of the loan order that booked the event. A collection has no order, and has the id of its
+   * version record.
+   */
   readonly id: bigint;
   readonly version: number;
-  /** The step took the books to the start of this business day, which was open. */
+  /**
+   * The business day that was open when the event was booked. Its transfers brought the accounts up
+   * to that day's start.
+   */
   readonly bookedOn: Day;
-  /** The books had version 3 by then. A checkpoint does not say so, and is the same in all versions. */
+  /**
+   * True if the event was booked under loan rules version 3. Not stored with a checkpoint, which is
+   * the same in all versions.
+   */
   readonly isV3?: boolean;
-  /** A collection that has left the loan on plan lets the next one skip all earlier steps. */
+  /**
+   * State saved by a collection that left nothing unpaid or prepaid. The next collection can then
+   * skip all earlier events.
+   */
   readonly checkpoint?: Checkpoint & { readonly principalCheck: number };
 }
 
-/** The amount is above these in `userData128`, and `userData64` is the day of booking. */
+/**
+ * Layout of the low bits of a version record's `userData128`. The event's amount is above them, and
+ * `userData64` has the booking day.
+ */
 const FIELDS = { kind: 4, day: 22 } as const;
 const AMOUNT_SHIFT = 26n;
-/** This bit stands beside the day of booking. */
+/**
+ * Set in a version record's `userData64`, above the booking day, if the event was booked under loan
+ * rules version 3.
+ */
 const V3_FLAG = 1n << 32n;
-/** No order has more, but a debt may grow beyond it. */
+/**
+ * Largest amount that a loan event can store. No order exceeds it, but a debt can grow beyond it.
+ */
 export const STEP_AMOUNT_MAX = 2n ** (128n - AMOUNT_SHIFT) - 1n;
-/** `userData64` has the parts that are carried. */
+/**
+ * Layout of `userData128` in a version record with a checkpoint. Its `userData64` has the carried
+ * fractions of interest.
+ */
 const CHECKPOINT_FIELDS = { ...FIELDS, amount: 40, size: 40, principalCheck: 22 } as const;
 const CHECK_PRIME = 4_194_301n;
 
-/** The head of new terms has these in `userData128`. A rate is one higher, a margin above 0, and 0 means none. */
+/**
+ * Layout of new terms in `userData128` of their order's first transfer. `rate` is the rate + 1, or
+ * the margin + RATE_MAX + 1. 0 means unchanged.
+ */
 const CHANGE_FIELDS = {
   day: 22,
   rate: 25,
@@ -102,10 +146,13 @@ const CHANGE_FIELDS = {
   arrears: 2,
   lowersInstalment: 1,
 } as const;
-/** The head of a repayment has these in `userData64`. */
+/** Flags in `userData64` of the first transfer of an instalment loan's repayment. */
 export const RepaymentFlag = { paysIn: 1n, lowersInstalment: 2n } as const;
 
-/** The day is 0 if the order has named none, so that a retry on a later day is the same. */
+/**
+ * Packs new terms into a transfer's `userData128`. `day` is 0 if the order names none, so that a
+ * retry on a later day is identical.
+ */
 export function userDataOfChange(change: Omit<Change, 'day'>, day: Day): bigint {
   const { rate, margin, count = 0, nextDue = 0, holiday = 0, pauseUntil = 0 } = change;
   const { withoutInterest = false, lowersInstalment = false } = change;
@@ -139,7 +186,10 @@ function changeIn({ code, userData64, userData128 }: AccountTransfer, day: Day):
   };
 }
 
-/** These must follow the mark at once. A figure of 0 has none. */
+/**
+ * Returns transfers of 0 that each store one key and amount of a loan event. They must directly
+ * follow its version record. Amounts of 0 are skipped.
+ */
 export function rowsOfFigures(loan: Loan, code: number, figures: readonly Share[]): NewTransfer[] {
   return figures
     .filter(({ amount }) => amount > 0n)
@@ -172,12 +222,18 @@ function importedAfter(rows: readonly AccountTransfer[], mark: number): Imported
   return Object.fromEntries(figures) as Imported;
 }
 
-/** A checkpoint has no room for the principal. This tells whether the account's balance is still it. */
+/**
+ * Returns a 22-bit checksum of the principal. A checkpoint stores it, for lack of space, to verify
+ * the account's balance later.
+ */
 export function principalCheckOf(principal: bigint): number {
   return Number(principal % CHECK_PRIME);
 }
 
-/** A checkpoint that does not fit is left out, which only costs time. */
+/**
+ * Packs a loan event into its version record's user data. A checkpoint that does not fit is
+ * omitted, which only slows the next read.
+ */
 export function userDataOfStep(
   event: Omit<LoanEvent, 'id' | 'version'>,
 ): Pick<NewTransfer, 'userData64' | 'userData128'> {
@@ -191,11 +247,14 @@ export function userDataOfStep(
   return { userData128, userData64: BigInt(bookedOn) | (event.isV3 ? V3_FLAG : 0n) };
 }
 
-/** `rows` are those of the account for undrawn credit, the oldest first. */
+/**
+ * Decodes a loan's events from `rows`, the transfers of its account for undrawn credit, oldest
+ * first.
+ */
 export function eventsIn(loan: Loan, rows: readonly AccountTransfer[]): LoanEvent[] {
   const events: LoanEvent[] = [];
   for (const [i, row] of rows.entries()) {
-    // Another program may use the same code.
+    // Another program may use the same code, so check the derived id too.
     if (row.code !== TransferCode.turn || !isDerivedFrom(row.id, loan.openedOn)) continue;
     const head = rows[i - 1];
     const event = eventOf(row, head?.timestamp === row.timestamp - 1n ? head : undefined);
@@ -240,12 +299,12 @@ export function isPayment({ kind }: NewLoanEvent): boolean {
   return kind === 'repayment' || kind === 'paid-in repayment' || kind === 'collection';
 }
 
-/** Gives the step that has paid the loan out, here or in another system. */
+/** Returns the loan's draw or import, or undefined if it is not paid out. */
 export function payoutIn(events: readonly LoanEvent[]): LoanEvent | undefined {
   return events.find(({ kind }) => kind === 'draw' || kind === 'import');
 }
 
-/** Leaves out the steps that were taken back. */
+/** Returns the events that have not been reversed. The reversals themselves stay. */
 export function eventsInForce(events: readonly LoanEvent[]): LoanEvent[] {
   const reversals = events.filter(({ kind }) => kind === 'reversal');
   const reversed = new Set(reversals.map(({ amount }) => Number(amount)));

@@ -1,4 +1,5 @@
-// An instalment is collected when its due day begins, and is on time if its money comes before that day ends.
+// An instalment is collected at the start of its due day, but is on time if the money arrives
+// before that day ends. This file finds such money.
 import { ArchivedError, availableOf, TransferFlag } from '../../client/index.ts';
 import { min } from '../basics/bigint.ts';
 import { debitBalance, isBanksTransfer, TransferCode } from '../basics/chart.ts';
@@ -14,8 +15,12 @@ import { eventsInForce, isPayment, STEP_AMOUNT_MAX } from './steps.ts';
 
 export const ACCOUNTS_AT_ONCE = 16;
 
-/** Says for each loan that had an instalment unpaid on this closed due day how much of it had come by its end. */
-export async function timelyMoneyOf(
+/**
+ * For each loan with an instalment that fell due on the closed `day` and stayed unpaid, returns how
+ * much of the payable amount was on the current account by that day's end. Loans with none are
+ * omitted.
+ */
+export async function onTimeMoneyOf(
   states: readonly LoanState[],
   day: Day,
 ): Promise<Map<Loan, bigint>> {
@@ -25,7 +30,7 @@ export async function timelyMoneyOf(
     if (hasCollectedSince(history, day)) return;
     const amortization = amortizationOn(state, day);
     if (!amortization.isTodaysUnpaid) return;
-    // Late charges are not in a hurry, and the money may be another loan's.
+    // Late charges can wait, and the money may be meant for another loan.
     const wanted = min(amortization.payable - amortization.fees.lateOwed, STEP_AMOUNT_MAX);
     const repaid = eventsInForce(history.events)
       .flatMap((event) => (isPayment(event) && event.shares) || [])
@@ -38,8 +43,8 @@ export async function timelyMoneyOf(
 }
 
 /**
- * Gives the money that had come by the end of a due day, and that the work of that day is yet to collect.
- * The key is the day.
+ * Returns money that reached the current account by the end of an unpaid instalment's due day
+ * (`key`), and that end-of-day processing has not collected yet. Undefined if there is none.
  */
 export async function uncollectedOf(state: LoanState): Promise<Share | undefined> {
   const [{ today }, { loan }] = [state, state.history];
@@ -49,22 +54,29 @@ export async function uncollectedOf(state: LoanState): Promise<Share | undefined
   if (!hasRulesV3(await asAmended(loan.institution, state))) return undefined;
   const worked = (await loan.institution.controlRecords.newest(TransferCode.worked)) ?? 0;
   for (let day = Math.max(since, worked + 1, loan.contract.firstDay); day < today; day += 1) {
-    const amount = (await timelyMoneyOf([state], day)).get(loan);
+    const amount = (await onTimeMoneyOf([state], day)).get(loan);
     if (amount !== undefined) return { key: day, amount: min(amount, available) };
   }
   return undefined;
 }
 
-/** True if a collection has seen the current account since the day's end, and counts for no earlier day. */
+/**
+ * Whether a collection was booked after `day` ended, with that day or a later one as its value
+ * date.
+ */
 function hasCollectedSince({ events }: History, day: Day): boolean {
   return events.some((one) => one.kind === 'collection' && one.bookedOn > day && one.day >= day);
 }
 
-/** Gives the current account's balance at a closed day's cut, less what loans have taken for that day since. */
+/**
+ * Returns the current account's balance at `cut`, the cut-off time of the closed `day`, less loan
+ * payments booked since with that value date.
+ */
 async function balanceAt(loan: Loan, day: Day, cut: bigint): Promise<bigint> {
   const { client } = loan.institution;
   const id = loan.account('current');
-  // The newest rows come first, so that all pages together lead to the balance that the first one has.
+  // Read newest first, so that the pages are consistent with the balance that the first page
+  // reports.
   const query = { from: cut + 1n, reversed: true };
   try {
     let page = await client.accountTransfers(id, query);
@@ -79,7 +91,8 @@ async function balanceAt(loan: Loan, day: Day, cut: bigint): Promise<bigint> {
       page = await client.accountTransfers(id, { ...query, pageToken: page.nextPageToken });
     }
   } catch (error) {
-    // The borrower is not to blame for work that is so late, but what came after the horizon is late for sure.
+    // If the cut-off is archived, use the archive horizon: the delay is not the borrower's fault,
+    // but later money is surely late.
     if (error instanceof ArchivedError && error.horizon > cut)
       return balanceAt(loan, day, error.horizon);
     throw error;

@@ -22,7 +22,7 @@ it.each([
   expect(endOfDate(zone, day(date))).toBe(Date.parse(end));
 });
 
-it('rehearses only days before the opening, and only if the first is over a week before it', () => {
+it('treats as a rehearsal only days before the opening, and only if the first is over a week before it', () => {
   const openedOn = day('2026-03-10');
   const since = (days: number) => ({ timeZone: 'UTC', openedOn, firstDay: openedOn - days });
   expect(isRehearsed(since(7), openedOn - 7)).toBe(false);

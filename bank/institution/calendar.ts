@@ -2,17 +2,20 @@ import { DAY_MS, type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import type { Institution } from './institution.ts';
 
-// A business day ends at midnight in the institution's zone, however late it is closed. The one
-// exception lets tests and demos run a year in minutes: see `isRehearsed`.
+// A business day ends at midnight in the institution's time zone, however late it is closed. The
+// one exception, `isRehearsed`, lets tests and demos run a year in minutes.
 
 type Calendar = Pick<Institution, 'firstDay' | 'timeZone' | 'openedOn'>;
 
-/** A real institution's first day may lie this many days before the date of its opening. */
+/**
+ * Maximum number of days by which a real institution's first business day precedes its opening.
+ * More makes it a rehearsal (demo).
+ */
 export const BACKDATED_DAYS_MAX = 7;
 
 /**
- * Borrowers repay around the clock, so they may do so for this long after a midnight that is not closed
- * yet. That day's interest then comes with the next charge.
+ * How long after midnight repayments are still accepted while the ended day is not closed, because
+ * borrowers repay around the clock. That day's interest then comes with the next charge.
  */
 export const GRACE_MS = 3_600_000;
 
@@ -20,16 +23,20 @@ const MINUTE_MS = 60_000;
 export const MS_NS = 1_000_000n;
 
 /**
- * True if the day was over before the institution was opened, and its first day long before. Nothing
- * can have been booked by such a day's midnight, so it lasts until it is closed.
+ * Whether `day` is a simulated past day, as in a demo: it precedes the institution's opening, and
+ * the first day is over a week before that. Such a day lasts until it is closed, because nothing
+ * was booked by its midnight.
  */
 export function isRehearsed({ firstDay, openedOn }: Calendar, day: Day): boolean {
   return day < openedOn && firstDay < openedOn - BACKDATED_DAYS_MAX;
 }
 
-/** Gives the first millisecond after a date, which is not 00:00 where clocks skip that hour. */
+/**
+ * Returns the first millisecond after `day` in a time zone, as Unix time. That is not 00:00 where
+ * clocks skip that hour.
+ */
 export function endOfDate(timeZone: string, day: Day): number {
-  // No zone is a whole day away from UTC.
+  // Binary search over minutes. No time zone is a whole day away from UTC.
   let [before, after] = [(day * DAY_MS) / MINUTE_MS, ((day + 2) * DAY_MS) / MINUTE_MS];
   while (after - before > 1) {
     const middle = Math.floor((before + after) / 2);
@@ -39,30 +46,42 @@ export function endOfDate(timeZone: string, day: Day): number {
   return after * MINUTE_MS;
 }
 
-/** Gives the last nanosecond that can count for a day, or null if only a close ends the day. */
+/**
+ * Returns the last timestamp, in nanoseconds, that belongs to a business day. Null for a simulated
+ * day, which only its close ends.
+ */
 export function lastMomentOf(calendar: Calendar, day: Day): bigint | null {
   if (isRehearsed(calendar, day)) return null;
   return BigInt(endOfDate(calendar.timeZone, day)) * MS_NS - 1n;
 }
 
-/** Counts the dates from the open day on that have ended by the clock. */
+/**
+ * Returns how many days, from the `open` business day on, have ended by `nowMs` without being
+ * closed.
+ */
 export function overdueDays(calendar: Calendar, open: Day, nowMs: number): number {
   return isRehearsed(calendar, open) ? 0 : Math.max(0, dateIn(calendar.timeZone, nowMs) - open);
 }
 
-/** Gives the business day of what is booked at this time, while `open` is the open day. */
+/**
+ * Returns the business day of a booking made at `nowMs`, given that `open` is the oldest day not
+ * yet closed.
+ */
 export function businessDayAt(calendar: Calendar, open: Day, nowMs: number): Day {
   return open + overdueDays(calendar, open, nowMs);
 }
 
-/** Gives the business day of what is booked now, by the cluster's clock. */
+/**
+ * Returns the business day of a booking made now by the cluster's clock, given that `open` is the
+ * oldest day not yet closed.
+ */
 export function businessDay(institution: Institution, open: Day): Day {
   return businessDayAt(institution, open, institution.clock.nowMs());
 }
 
 /**
- * Gives the business day of what a unit booked at this time, also if that day is not closed yet. A
- * caller that has just read the open day passes it.
+ * Returns the business day of a transfer that `unit` booked at `timestamp`, even if that day is not
+ * closed. Passing the open day as `today` saves a read.
  */
 export async function dayOfBooking(
   institution: Institution,
@@ -75,7 +94,10 @@ export async function dayOfBooking(
   return day < open ? day : businessDayAt(institution, open, Number(timestamp / MS_NS));
 }
 
-/** Gives `day_stale` if the open day ended more than `graceMs` ago. */
+/**
+ * Returns the error `day_stale` if the `open` business day ended more than `graceMs` ago, otherwise
+ * null. `what` names the refused operation.
+ */
 export function staleDay(
   institution: Institution,
   open: Day,

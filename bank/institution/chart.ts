@@ -15,13 +15,15 @@ import { CODE_ROLES, type CodeRole, codesIn } from '../interest/deposit-product.
 import type { Terms } from '../interest/terms.ts';
 import type { Institution } from './institution.ts';
 
-/** The books have a class by its place in this list, so new ones go to the end. */
+/**
+ * The classes of account codes. Control records store the index, so add new ones only at the end.
+ */
 export const CODE_CLASSES = ['asset', 'liability', 'equity', 'income', 'expense', 'memo'] as const;
 export type CodeClass = (typeof CODE_CLASSES)[number];
 
 export interface ChartCode {
   readonly code: number;
-  /** Empty if the note that had it was erased. */
+  /** The code's display name. Empty if the transfer note that stored it was erased. */
   readonly name: string;
   readonly class: CodeClass;
 }
@@ -66,7 +68,10 @@ const BANK_NAMES: Readonly<Record<keyof typeof BANK_CODES, readonly [string, Cod
   namesContra: ['Account names, contra', 'memo'],
 };
 
-/** The bank's own codes. An institution may rename them, but their classes are fixed. */
+/**
+ * The built-in account codes. An institution may rename them, but not change their classes, except
+ * those of overdrafts.
+ */
 export const BANK_CHART: Chart = new Map(
   Object.entries(BANK_NAMES).map(([key, [name, codeClass]]) => {
     const code = BANK_CODES[key as keyof typeof BANK_CODES];
@@ -74,33 +79,48 @@ export const BANK_CHART: Chart = new Map(
   }),
 );
 
-/** A chart from before the bank had these codes may give them another class. */
+/**
+ * Built-in account codes that later releases added. A chart of accounts from before them may list
+ * them with another class.
+ */
 export const NEWER_CODES: readonly number[] = [
   LaterBorrowerCode.suspense,
   LaterBorrowerCode.ownTerms,
   ...Object.values(OverdraftCode),
 ];
 
-/** The class that an institution has given one of these holds, as does a deposit product's use of it. */
+/**
+ * The built-in account codes for overdrafts. An institution's chart or deposit product may give
+ * them another class.
+ */
 export const OVERDRAFT_CODES: readonly number[] = Object.values(OverdraftCode);
 
-/** True for the bank's own codes whose class no chart can change. */
+/** Whether `code` is a built-in account code whose class no chart of accounts can change. */
 export function isFixedCode(code: number): boolean {
   return BANK_CHART.has(code) && !OVERDRAFT_CODES.includes(code);
 }
 
-/** No day has this page of the diary, so earlier releases never read it. */
+/**
+ * Page of the control records that stores the chart of accounts. No business day has this number,
+ * so earlier releases never read it.
+ */
 const CHART_PAGE = 0xffff_ffff;
-/** A change is made anew this often if others come between its read and its booking. */
+/** Maximum attempts to change the chart of accounts while others change it concurrently. */
 const TRIES_MAX = 64;
 
-/** Gives the institution's chart as it is now. */
+/**
+ * Reads the institution's current chart of accounts, including the built-in codes and those of
+ * deposit products.
+ */
 export async function chartOf(institution: Institution): Promise<Chart> {
   const [entries, { terms }] = await Promise.all([entriesOf(institution), institution.present()]);
   return chartFrom(entries, terms);
 }
 
-/** Throws `bad_input` if a file would give a code of a deposit product another class than it needs. */
+/**
+ * Throws `bad_input` if, with the new terms and chart, an account code of a deposit product would
+ * have the wrong class.
+ */
 export async function assertClasses(
   institution: Institution,
   {
@@ -124,7 +144,10 @@ export function assertClass(role: CodeRole, charted: ChartCode | undefined): voi
   throw new BankError('bad_input', `codes.${role}: ${charted.code} ${why}; take another code`);
 }
 
-/** Enters the codes that are new or differ, all or none, and gives their number. */
+/**
+ * Stores those of the given account codes that are new or changed, all or none. Returns their
+ * number.
+ */
 export async function enterChart(
   institution: Institution,
   asked: readonly ChartCode[],
@@ -138,13 +161,14 @@ export async function enterChart(
       (one) => chart.get(one.code)?.name !== one.name || chart.get(one.code)?.class !== one.class,
     );
     if (changed.length === 0) return entered;
+    // Stored ids derive from the name "the chart after …", so it must never change.
     const booked = await institution.controlRecords.enter(
       0,
       `the chart after ${entries.length}`,
       changed.map(chartEntry),
     );
     if (booked === 'created') return changed.length;
-    // The client's own retry finds them too.
+    // The client's own retry of a successful request also reports `exists`.
     if (booked === 'exists') entered = changed.length;
   }
   throw new BankError('refused', 'others kept changing the chart; ask again');
@@ -173,7 +197,10 @@ async function entriesOf(institution: Institution): Promise<Transfer[]> {
   );
 }
 
-/** The newest entry of a code holds. `entries` may have strays. */
+/**
+ * Builds the chart from the built-in codes, the deposit products and the control records, where a
+ * code's newest record wins. Foreign transfers in `entries` are ignored.
+ */
 function chartFrom(entries: readonly Transfer[], terms: readonly Terms[]): Chart {
   const chart = new Map(BANK_CHART);
   for (const [role, code] of codesIn(terms))

@@ -14,7 +14,7 @@ const FILE = {
   terms: [TERMS],
 };
 
-it('reads a rate in millionths, and the diary keeps all of the terms', () => {
+it('reads a rate in millionths, and the control records store all of the terms', () => {
   const repayment = ['interest', 'principal', 'fees'];
   const [terms] = parseCharter({
     ...FILE,
@@ -82,7 +82,7 @@ it.each([
   expect(() => parseCharter({ ...FILE, ...wrong })).toThrow(new RegExp(`^${field}: `));
 });
 
-it("goes by the date in the institution's time zone", () => {
+it("uses the date in the institution's time zone", () => {
   const dates = ['Asia/Shanghai', 'UTC'].map((zone) =>
     formatDay(dateIn(zone, Date.parse('2026-01-01T16:00Z'))),
   );

@@ -19,25 +19,37 @@ import {
 } from './chart.ts';
 import { completed, type WrittenTerms } from './left-out.ts';
 
-/** The file of `bank open` says this of an institution. */
+/**
+ * An institution's definition, parsed from the file of `evenkeel bank open`: its ledger, calendar,
+ * products and chart of accounts.
+ */
 export interface Charter {
   readonly ledger: Ledger;
   readonly timeZone: string;
   readonly firstDay: Day;
   readonly terms: readonly Terms[];
-  /** The file leaves these fields of its terms out, so they keep the values that the product has. */
+  /**
+   * For each of `terms`, the fields that the file omits. They keep the values that the product
+   * already has.
+   */
   readonly leftOut?: ReadonlyMap<Terms, readonly string[]>;
-  /** Codes that are left out keep their names and classes. */
+  /** Account codes to add or rename. Codes that are not listed keep their names and classes. */
   readonly chart?: readonly ChartCode[];
 }
 
 const U32_MAX = 2 ** 32 - 1;
-/** All terms of a file are entered as one chain. */
+/**
+ * Limit on a file's terms, counted with their tiers and surcharges, because all are stored in one
+ * atomic chain.
+ */
 const TERMS_MAX = 4_096;
 const GRACE_DAYS_MAX = 9_999;
 const LATE_FEE_MAX = 10n ** 22n;
 
-/** The chart is one chain too, which must fit a request with its names. */
+/**
+ * Limit on a file's account codes, because they are stored in one atomic chain that must fit a
+ * request with their names.
+ */
 const CHART_CODES_MAX = 2_000;
 const CODE_NAME_CHARACTERS_MAX = 70;
 
@@ -103,7 +115,10 @@ const loanSchema = z.strictObject({
   nonAccrualDays: z.int().min(0).max(GRACE_DAYS_MAX).default(0),
 });
 
-/** A field that is null has its default, whatever the product had. */
+/**
+ * Schema of one product's terms in the file. A field set to null is reset to its default, whereas
+ * an omitted one keeps its value.
+ */
 const termsSchema = z.preprocess(
   (json) =>
     typeof json === 'object' && json !== null
@@ -127,7 +142,10 @@ const charterSchema = z.strictObject({
   chart: z.array(codeSchema).max(CHART_CODES_MAX).optional(),
 });
 
-/** Throws `bad_input` with the first field that is wrong. */
+/**
+ * Validates and parses the JSON file of `evenkeel bank open`. Throws `bad_input` naming the first
+ * invalid field.
+ */
 export function parseCharter(json: unknown): Charter {
   const parsed = charterSchema.safeParse(json);
   if (!parsed.success) {
@@ -181,7 +199,10 @@ export function parseCharter(json: unknown): Charter {
   };
 }
 
-/** Gives terms in which the fields that were left out keep their values, after those that are `known`. */
+/**
+ * Returns the requested terms with each omitted field (`leftOut`) inherited from the product's
+ * preceding terms, stored or requested.
+ */
 export function withKept(
   asked: readonly Terms[],
   leftOut: readonly (readonly string[])[],
@@ -197,7 +218,10 @@ export function withKept(
   );
 }
 
-/** Undoes `termsIn`. A new field of the file must be added here, so that it is kept and its changes are told. */
+/**
+ * Converts terms back to their form in the file of `bank open`. Add each new field of the file
+ * here, so that it is inherited and its changes are reported.
+ */
 export function writtenOf(terms: Terms, scale: number): WrittenTerms {
   const { product, dayCount, rounding, deposit, late } = terms;
   const shared = { product, from: formatDay(terms.from), rate: formatRate(terms.rate), dayCount };
@@ -283,7 +307,7 @@ function termsIn(
   return terms;
 }
 
-/** Commas may separate thousands. */
+/** Parses an amount into minor units, allowing commas between thousands. Throws `bad_input`. */
 function amountIn(field: string, text: string, scale: number): bigint {
   try {
     return parseAmount(

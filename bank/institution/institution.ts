@@ -29,41 +29,59 @@ import type { DepositRules } from '../interest/deposit-rules.ts';
 import type { BackdatedRate, Terms } from '../interest/terms.ts';
 import type { RuleDates } from '../schedule/rule-versions.ts';
 
-/** An institution stands so at one moment. */
+/** An institution's business date and parameters at one moment. */
 export interface Present extends RuleDates {
-  /** This business day is open, and all before it are closed. */
+  /** The open business day. All earlier days are closed. */
   readonly today: Day;
-  /** The terms of all products ascend by the day from which they hold. */
+  /** The terms of all products, ascending by their first day. */
   readonly terms: readonly Terms[];
-  /** In the order of entering. Each loan takes them over by a booking of its own, and `terms` never do. */
+  /**
+   * Rates entered for closed days, in the order of entry. `terms` never includes them: each loan
+   * applies them by its own booking.
+   */
   readonly backdated: readonly BackdatedRate[];
 }
 
-/** `Present` as `Institution.present` returns it, with the released names of `rulesV2From` and `rulesV3From`. */
+/**
+ * `Present` as `Institution.present` returns it, with the released names of `rulesV2From` and
+ * `rulesV3From`.
+ */
 type ReleasedPresent = Present & { readonly revisedOn: Day; readonly amendedOn: Day };
 
-/** An institution is a ledger with the bank's accounts and a diary. All that it keeps is in there. */
+/**
+ * A bank or lender: one ledger with its general-ledger accounts and control records (its settings
+ * and closed days, stored as transfers of 0). All of its state is in that ledger.
+ */
 export class Institution {
   readonly client: EvenkeelClient;
   readonly ledger: Ledger;
   readonly controlRecords: ControlRecords;
-  /** `find`, `today` and `present` keep it fresh. */
+  /** The cluster's time and a source of new ids. `find`, `today` and `present` resynchronise it. */
   readonly clock: ClusterClock;
-  /** This is the random id of an entry of the opening, which only readers of the ledger see. */
+  /**
+   * A random value that only readers of this ledger can see, used to derive ids that others can't
+   * guess. It is the id of an opening control record.
+   */
   readonly secret: bigint;
   readonly #units: Topology['units'];
   readonly #openedMs: number;
-  /** Accounts that are created late have ids that no other ledger's writer can guess. */
+  /**
+   * Base id of the internal accounts that are created after the opening. Writers of other ledgers
+   * can't guess it, and so can't take those ids.
+   */
   readonly #laterId: bigint;
   #setUpPage: readonly Transfer[];
   #setUp: SetUp;
-  /** The newest closed day that `today` has seen. */
+  /** The newest closed business day that this object has read, or null if none. */
   #lastClosed: Day | null = null;
-  /** `present` has read the diary up to the time before `next`, when `closed` was the last closed day. */
+  /**
+   * Read position in the control records: `next` is the first unread timestamp, and `closed` the
+   * last closed day before it. Null before the first read.
+   */
   #followed: { readonly next: bigint; readonly closed: Day | null } | null = null;
   #present: { readonly present: ReleasedPresent; readonly setUp: SetUp } | null = null;
 
-  /** Resolves with null if the ledger is no institution. */
+  /** Loads the institution of a ledger, or returns null if the ledger has none. */
   static async find(
     client: EvenkeelClient,
     ledger: Ledger,
@@ -108,20 +126,25 @@ export class Institution {
     this.#setUpPage = rows;
     this.#setUp = setUpOf(rows);
     this.#assertKnown();
+    // Stored ids derive from this string, so it must never change.
     const key = hash('sha256', `${this.secret}/the later accounts`, 'buffer').readUInt32BE();
     this.#laterId = spareAccountId(this.controlRecords.accountId, key);
   }
 
-  /** The released name of `controlRecords`. */
+  /** The institution's control records. A released alias of `controlRecords`. */
   get diary(): ControlRecords {
     return this.controlRecords;
   }
 
-  /** It can be corrected until a day is closed, and `today` reads it again until then. */
+  /**
+   * The institution's first business day. It can be corrected until a day is closed, or
+   * `fixFirstDay` is called, as for the first numbered loan.
+   */
   get firstDay(): Day {
     return this.#setUp.firstDay;
   }
 
+  /** Earlier values of `firstDay`, which corrections of the opening have replaced. */
   get formerFirstDays(): readonly Day[] {
     return this.#setUp.formerFirstDays;
   }
@@ -130,7 +153,7 @@ export class Institution {
     return this.#setUp.timeZone;
   }
 
-  /** The institution was opened on this date, by the ledger's clock. */
+  /** The calendar date on which the institution was created, by the ledger's clock. */
   get openedOn(): Day {
     return dateIn(this.timeZone, this.#openedMs);
   }
@@ -139,44 +162,57 @@ export class Institution {
     return this.#units.map(({ id }) => id);
   }
 
-  /** Transfers between two of the institution's own accounts are booked in the unit of their ids. */
+  /**
+   * Returns the unit that an account id belongs to. A transfer between two of the institution's
+   * internal accounts is booked in the unit of their ids.
+   */
   unitOf(accountId: bigint): number {
     return unitOfAccount(this.#units, accountId);
   }
 
+  /** Returns the id of one of the institution's internal (general-ledger) accounts. */
   own(account: keyof typeof OwnCode | keyof typeof LaterOwnCode): bigint {
     if (account === 'recoveries' || account === 'arrearsContra')
       return siblingId(this.#laterId, LaterOwnCode[account]);
     return siblingId(this.controlRecords.accountId, OwnCode[account]);
   }
 
-  /** Gives the id of the institution's account for this purpose, with a code that its file has named. */
+  /**
+   * Returns the id of the internal account for `purpose` whose `code` the institution has chosen,
+   * such as a deposit product's expense account.
+   */
   coded(purpose: Exclude<keyof typeof IdEnd, 'deposit' | 'interest'>, code: number): bigint {
     return numberedId(siblingId(this.#laterId, IdEnd[purpose]), code);
   }
 
-  /** Gives the codes of a deposit product and how it posts, as of the last read of the diary. */
+  /**
+   * Returns a deposit product's account codes and posting rules as last read, or undefined for any
+   * other product.
+   */
   depositRules(product: number): DepositRules | undefined {
     return this.#setUp.deposits.get(product);
   }
 
-  /** Writes an amount for a message, with its currency. */
+  /** Formats an amount in minor units with its currency, for a message. */
   amountText(minor: bigint): string {
     return `${formatAmount(minor, this.ledger.scale)} ${currencyOf(this.ledger)}`;
   }
 
-  /** This is the version of its books when the diary was last read. */
+  /**
+   * Version of the institution's stored format and rules, as last read from its control records.
+   */
   get version(): number {
     return this.#setUp.version;
   }
 
-  /** True if some terms of the product had days of grace when the diary was last read. */
+  /** Whether any terms of the product set `graceDays`, as last read from the control records. */
   hasGraceDays(product: number): boolean {
     return this.#setUp.entered.some(
       ({ terms }) => terms.product === product && terms.graceDays !== undefined,
     );
   }
 
+  /** Reads the open business day: the day after the last closed one. */
   async today(): Promise<Day> {
     const closed = await this.controlRecords.newest(TransferCode.closed);
     await this.clock.read();
@@ -186,7 +222,7 @@ export class Institution {
     return closed + 1;
   }
 
-  /** Says whether `today` has seen this day closed. */
+  /** Whether this object has already read that `day` is closed. Makes no request. */
   hasClosed(day: Day): boolean {
     return this.#lastClosed !== null && day >= this.firstDay && day <= this.#lastClosed;
   }
@@ -197,8 +233,9 @@ export class Institution {
   }
 
   /**
-   * Must precede the entry that closes `day`, which `today` has given. The first close and a correction
-   * of the opening compete for one id, so no day is closed under an opening that was corrected.
+   * Makes the first day and time zone final. Call it before closing `day`, as returned by `today`.
+   * It competes with a correction of the opening for one id, so no day is closed under an outdated
+   * opening: it throws `day_not_next` instead.
    */
   async fixOpening(day: Day): Promise<void> {
     if (this.hasClosed(day - 1)) return;
@@ -214,14 +251,17 @@ export class Institution {
     );
   }
 
-  /** Ends the time in which the first day and the time zone can be corrected. */
+  /**
+   * Makes the institution's first day and time zone final, so that they can't be corrected any
+   * more.
+   */
   async fixFirstDay(): Promise<void> {
     if (!this.#setUp.isFixed) await this.fixOpening(await this.today());
   }
 
   /**
-   * After the first time this takes one call, which reads what the diary has gained. The answer is
-   * always fresh, so `isFresh` has no effect.
+   * Returns the open business day and the products' terms. After the first time it takes one
+   * request, for the new control records. The result is always fresh, so `isFresh` has no effect.
    */
   async present(_options: { readonly isFresh?: boolean } = {}): Promise<ReleasedPresent> {
     await this.#follow();
@@ -255,7 +295,7 @@ export class Institution {
     }
     const setUpKey = pageKey(this.ledger.number, SET_UP_PAGE);
     const { entries, next: end } = await this.controlRecords.since(this.#followed.next);
-    // Calls that overlap read some entries twice.
+    // Concurrent calls read some records twice.
     const { next, closed: before } = this.#followed;
     const news = entries.filter(({ timestamp }) => timestamp >= next);
     if (end <= next) return;
@@ -281,19 +321,26 @@ export class Institution {
   }
 
   #takeSetUp(page: readonly Transfer[]): void {
-    // Reads may overtake each other, and archiving may take strays away.
+    // Ignore an older page: reads can overtake each other. Archiving may remove foreign transfers,
+    // so count real records first.
     const gained = recordsIn(page).length - recordsIn(this.#setUpPage).length;
     if (gained < 0 || (gained === 0 && page.length <= this.#setUpPage.length)) return;
     this.#setUpPage = page;
     this.#setUp = setUpOf(page);
   }
 
-  /** A unit booked an entry of this day after this time. */
+  /**
+   * Returns the timestamp after which `unit`'s bookings belong to `day`: the previous day's
+   * cut-off, or 0 for the first day.
+   */
   async startOf(day: Day, unit: number): Promise<bigint> {
     return day <= this.firstDay ? 0n : this.controlRecords.cutOf(day - 1, unit);
   }
 
-  /** What was entered while its day was being closed holds from the next one that was open. */
+  /**
+   * Returns the day from which a control record for `day`, booked at `timestamp`, applies. If that
+   * day was closed first, it is the next day that was still open.
+   */
   async #inForceFrom(day: Day, timestamp: bigint, today: Day): Promise<Day> {
     let from = Math.max(day, this.firstDay);
     while (
@@ -306,7 +353,9 @@ export class Institution {
   }
 }
 
-/** Rejects with the client's error if a unit doesn't answer. */
+/**
+ * Checks that all `units` are reachable. Rejects with the client's error if one does not respond.
+ */
 export async function assertUnitsAnswer(
   client: EvenkeelClient,
   units: readonly number[],

@@ -1,28 +1,37 @@
-// New terms change only the fields that they name. This works on terms as the file writes them, so it
-// holds for every field that the file has.
+// New terms change only the fields that they name, and inherit the rest. This file works on terms
+// in the form of the `bank open` file, so that it covers every field.
 import { isDeepStrictEqual } from 'node:util';
 
-/** Terms in the file's form, with all fields of their kind. `from` is written as 2026-01-31. */
+/**
+ * A product's terms as the file of `bank open` writes them, with all fields present. `from` has the
+ * form 2026-01-31.
+ */
 export interface WrittenTerms extends Readonly<Record<string, unknown>> {
   readonly product: number;
   readonly from: string;
 }
 
-/** A file has changed this field of a product from a day on, or of a code of the chart. */
+/**
+ * One field that `bank open` has changed: of a product's terms (`product`, `from`) or of an account
+ * code (`code`).
+ */
 export interface FieldChange {
   readonly product?: number;
   readonly from?: string;
   readonly code?: number;
   readonly field: string;
-  /** The values are written as in the file: a text as it is, and anything else as JSON. */
+  /**
+   * The old value as the file would write it: a string as it is, anything else as JSON. `now` is
+   * the new value.
+   */
   readonly was: string;
   readonly now: string;
 }
 
 /**
- * Gives the fields that each of `asked` leaves out the values of the terms before it. If it replaces
- * known terms that had changed such a field, their value stays. So a file that is entered again changes
- * nothing, also if an earlier release has taken what it leaves out for the defaults.
+ * Fills each omitted field of the requested terms from the product's preceding terms. If they
+ * replace stored terms that had changed such a field, that value is kept. So entering a file again
+ * changes nothing, even if an earlier release filled its omissions with defaults.
  */
 export function completed(
   asked: readonly WrittenTerms[],
@@ -44,8 +53,9 @@ export function completed(
 }
 
 /**
- * Compares added terms with those that they replace, or else with those before them. Known terms that
- * follow them are compared too, since they may take a change back.
+ * Lists the fields in which added terms differ from the stored terms that they replace, or else
+ * from the preceding ones. Stored terms that follow added ones are compared too, because they may
+ * revert a change.
  */
 export function changesOf(
   added: readonly WrittenTerms[],
@@ -80,7 +90,10 @@ function sameDay(all: readonly WrittenTerms[], { product, from }: WrittenTerms) 
   return all.findLast((one) => one.product === product && one.from === from);
 }
 
-/** Gives the product's terms of the day before. Of those with one first day, the last in the list hold. */
+/**
+ * Returns the product's terms in force on the day before `from`. Among terms with the same first
+ * day, the last in `all` wins.
+ */
 function last(all: readonly WrittenTerms[], { product, from }: WrittenTerms) {
   return all
     .filter((one) => one.product === product && one.from < from)

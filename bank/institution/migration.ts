@@ -1,14 +1,20 @@
-// Imports are booked against a code of their own. One that a product uses too would show deposits, interest
-// or tax that nobody owns, and an import can't be undone.
+// Imports are booked against an account code reserved for them. If a product used that code too,
+// reports would show deposits, interest or tax that nobody owns, and an import can't be undone.
+
 import { blockAccount } from '../../client/index.ts';
 import { OwnCode } from '../basics/chart.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
 import { codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
-import { refuse } from '../schedule/agreement.ts';
+import { isWithin, refuse } from '../schedule/agreement.ts';
 import { BANK_CHART, chartOf, isFixedCode } from './chart.ts';
-import type { Institution } from './institution.ts';
+import type { Institution, Present } from './institution.ts';
 
-/** Cash will do, as for a portfolio that was bought. */
+/**
+ * Throws `bad_input` unless imports may be booked against `code`: an asset, liability or equity
+ * code that no product uses. Of the built-in codes only cash is allowed, as for a purchased
+ * portfolio.
+ */
 export async function assertAgainst(institution: Institution, code: number): Promise<void> {
   const [chart, { terms }] = await Promise.all([chartOf(institution), institution.present()]);
   const todo = "add one for the migration to the chart with 'evenkeel bank open'";
@@ -22,7 +28,10 @@ export async function assertAgainst(institution: Institution, code: number): Pro
     refuse('against', `${code} is a code of product ${user.product}; ${todo}`);
 }
 
-/** New terms may go on with a code that their product has had before. */
+/**
+ * Throws `bad_input` if new deposit terms name an account code that imports were booked against,
+ * unless a product already uses it.
+ */
 export async function assertNoneImported(
   institution: Institution,
   terms: readonly Terms[],
@@ -34,4 +43,18 @@ export async function assertNoneImported(
     if (found.length > 0)
       refuse(`codes.${role}`, `imports were booked against ${code}; take another code`);
   }
+}
+
+/**
+ * Returns the institution's business date and terms as they were on the as-of `day` of an import.
+ * Throws if that day is out of range.
+ */
+export function presentOn({ firstDay }: Institution, present: Present, day: Day): Present {
+  if (!isWithin(day, firstDay, present.today))
+    refuse(
+      'as-of',
+      `must be from ${formatDay(firstDay)} to the open day ${formatDay(present.today)}`,
+    );
+  if (day === present.today) return present;
+  return { ...present, today: day, terms: present.terms.filter(({ from }) => from <= day) };
 }

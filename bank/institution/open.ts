@@ -16,42 +16,43 @@ import { type Charter, withKept, writtenOf } from './charter.ts';
 import { assertUnitsAnswer, Institution } from './institution.ts';
 import { changesOf, differences, type FieldChange } from './left-out.ts';
 import { assertNoneImported } from './migration.ts';
-import { enterOpening } from './own-accounts.ts';
-import {
-  amendForTerms,
-  createCoded,
-  enterVersion2,
-  requireVersion3,
-  reviseSchedules,
-} from './version.ts';
+import { createCoded, enterOpening } from './own-accounts.ts';
+import { amendForTerms, enterVersion2, requireVersion3, reviseSchedules } from './version.ts';
 
 export interface Opened {
   readonly institution: Institution;
-  /** False if the institution was there before. */
+  /** False if the institution already existed. */
   readonly isNew: boolean;
-  /** The call has corrected these fields of an institution that was there. */
+  /** The fields of an existing institution that the call has corrected. */
   readonly corrected: readonly ('firstDay' | 'timeZone')[];
-  /** Terms that replace others count too. */
+  /** Number of product terms that the call has stored, including those that replace others. */
   readonly addedTerms: number;
-  /** The day of these was closed while they were added, so they hold from the next one that was open. */
+  /**
+   * Added terms whose first day was closed concurrently. They apply from the next day that was
+   * open.
+   */
   readonly lateTerms: readonly Terms[];
-  /** These terms of the institution are yet to begin, and the charter leaves them out. */
+  /** The institution's future terms that the file does not list. They stay in effect. */
   readonly unlistedTerms: readonly Terms[];
-  /** The call has given so many codes a name and a class, or corrected them. */
+  /** Number of account codes that the call has added to the chart of accounts, or corrected. */
   readonly chartedCodes: number;
-  /** The call has changed these fields of products and codes. Those that it has only added have none. */
+  /**
+   * The fields of products and account codes that the call has changed. New products and codes have
+   * none.
+   */
   readonly changes: readonly FieldChange[];
 }
 
-/** A change is made anew this often if others come between its read and its booking. */
+/** Maximum attempts to change the institution while others change it concurrently. */
 const TRIES_MAX = 64;
 
 /**
- * Makes the ledger, its accounts and its products, or adds the terms that it lacks, and corrects what
- * no closed day rests on. The same charter again changes nothing, and completes a call that broke off.
+ * Creates an institution's ledger, accounts and products, or updates an existing one: it adds
+ * missing terms, and corrects what no closed day depends on. Idempotent: a repeat completes an
+ * interrupted call.
  *
- * With `backdates`, terms may give a loan product another rate from a closed day. `repriceLoans` then
- * books the differences, or else the work of the open day.
+ * With `backdates`, terms may change a loan product's rate from a closed day. `repriceLoans`, or
+ * else the open day's end-of-day processing, then books the differences.
  */
 export async function openInstitution(
   client: EvenkeelClient,
@@ -65,7 +66,7 @@ export async function openInstitution(
     units.map(({ id }) => id),
   );
   if (isAmbiguousZone(timeZone)) {
-    // An institution that an earlier release opened with an abbreviation may keep it.
+    // An institution that an earlier release opened with a time zone abbreviation may keep it.
     const hasLedger = (await client.ledgers()).some(({ number }) => number === ledger.number);
     const known = hasLedger ? await Institution.find(client, ledger, units) : null;
     if (known?.timeZone !== timeZone)
@@ -108,12 +109,14 @@ async function correctOpening(
     const isFixed = setUp.isFixed || institution.hasClosed(today - 1);
     if (isFixed) {
       assertSame('firstDay', formatDay(setUp.firstDay), formatDay(firstDay));
-      // Closed days keep their cuts, so an abbreviation can still give way to the zone that was meant.
+      // Closed days keep their cut-off times, so an abbreviation can still be replaced by the zone
+      // that was meant.
       if (!isAmbiguousZone(setUp.timeZone)) assertSame('timeZone', setUp.timeZone, timeZone);
-      // Terms that are refused must not leave the zone corrected.
+      // Validate the terms first, so that a refusal does not leave the zone corrected.
       termsToAdd(setUp, charter, today);
     }
-    // An earlier release reads both names of the zone as one, and so closes no day by the old opening.
+    // An earlier release reads the old and new zone as one invalid name, and so closes no day under
+    // the old opening.
     const entries = [openingEntry(firstDay, isFixed), ...timeZoneEntries(timeZone)];
     if ((await institution.controlRecords.enter(0, setUp.nextOpening, entries)) !== 'created')
       continue;
@@ -131,7 +134,10 @@ function assertSame(field: string, holds: string, asked: string): void {
   );
 }
 
-/** New terms go in as one chain that is named by the count of those before, so two files can't mix. */
+/**
+ * Stores the file's new product terms as one atomic chain. Its id derives from the number of
+ * earlier terms, so two concurrent files can't mix.
+ */
 async function addTerms(
   institution: Institution,
   charter: Charter,
@@ -147,7 +153,8 @@ async function addTerms(
     const isBackdated = ({ from }: Terms) => from < today;
     if (codes.length > 0 || added.some((one) => one.late || isBackdated(one)))
       await enterVersion2(institution);
-    // Release 0.4.0 would close deposits without their penalty, and could miss a later code for the tax.
+    // Release 0.4.0 would close deposits without their penalty, and could miss a tax code that was
+    // added later.
     const all = [...setUp.entered.map(({ terms }) => terms), ...added];
     if (added.some(({ deposit }) => deposit?.penalty) || gainsTaxCode(all))
       await requireVersion3(institution);
@@ -155,9 +162,9 @@ async function addTerms(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),
     );
-    // A new rate sizes instalments anew.
+    // A new rate resizes instalments, which should follow loan rules version 2.
     if (setUp.version === 1) await reviseSchedules(institution);
-    // Each backdated rate ends where a later one begins, so these are entered first.
+    // Each backdated rate ends where a later one begins, so the later ones are stored first.
     const ordered = [
       ...added.filter(isBackdated).sort((a, b) => b.from - a.from),
       ...added.filter((one) => !isBackdated(one)),
@@ -167,7 +174,7 @@ async function addTerms(
       ...(isBackdated(one) ? [backdatedEntry(today)] : []),
     ]);
     const booked = await institution.controlRecords.enter(0, setUp.nextTerms, entries);
-    // The client's own retry finds them too.
+    // The client's own retry of a successful request also reports `exists`.
     if (booked === 'exists') entered = { addedTerms: added.length, changes };
     if (booked !== 'created') continue;
     await amendForTerms(institution);
@@ -183,7 +190,10 @@ async function addTerms(
   throw keptChanging();
 }
 
-/** Throws if the file would change the terms of a closed day. */
+/**
+ * Compares the file's terms with the stored ones, and returns those to add. Throws if they would
+ * change a closed day, except its rate with `backdates`.
+ */
 function termsToAdd(
   { entered }: SetUp,
   charter: Charter,
@@ -191,7 +201,7 @@ function termsToAdd(
   backdates = false,
 ): { added: Terms[]; unlistedTerms: Terms[]; changes: FieldChange[] } {
   const keyOf = ({ product, from }: Terms) => `${product}/${from}`;
-  // A later entry for the same product and day replaces the earlier one.
+  // A later record for the same product and day replaces the earlier one.
   const known = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
   const [former, { scale }] = [[...known.values()], charter.ledger];
   const leftOut = charter.terms.map((one) => charter.leftOut?.get(one) ?? []);
@@ -227,7 +237,10 @@ function termsToAdd(
   return { added, unlistedTerms, changes: changesOf(written(added), written(former)) };
 }
 
-/** `known` are the institution's terms for the same product and day. */
+/**
+ * Whether `terms` differ from the stored terms of the same product and day. Throws if they do and
+ * that day is closed. `i` is their index in the file.
+ */
 function isToAdd(terms: Terms, i: number, known: Terms | undefined, today: Day): boolean {
   const { product, from } = terms;
   if (isSame(terms, known)) return false;

@@ -5,16 +5,25 @@ import {
   type Topology,
   unitOfAccount,
 } from '../../client/index.ts';
-import { hasOwnId, OwnCode, ownAccountId, siblingId, spareAccountId } from '../basics/chart.ts';
-import { createUnlessTaken } from '../basics/create-accounts.ts';
+import {
+  hasOwnId,
+  LaterOwnCode,
+  OwnCode,
+  ownAccountId,
+  siblingId,
+  spareAccountId,
+} from '../basics/chart.ts';
+import { createSpare, createUnlessTaken } from '../basics/create-accounts.ts';
 import { BankError } from '../basics/error.ts';
 import { ControlRecords } from '../control-records/control-records.ts';
 import { openingEntry, timeZoneEntries } from '../control-records/entries.ts';
 import type { Charter } from './charter.ts';
+import type { Institution } from './institution.ts';
 
 /**
- * Creates the institution's own accounts and begins its diary. Gives false if another call has. Where
- * a writer of another ledger has taken the usual ids of either, spare ones are drawn.
+ * Creates a new institution's internal accounts and first control records. Returns false if another
+ * call did so first. If a writer of another ledger has taken the usual ids, random fallback ids are
+ * used.
  */
 export async function enterOpening(
   client: EvenkeelClient,
@@ -35,6 +44,7 @@ export async function enterOpening(
     });
   };
   const enter = async (controlRecords: bigint, secret: bigint | null) => {
+    // Stored ids derive from the name "the opening", so it must never change.
     const opening = [openingEntry(firstDay, false), ...timeZoneEntries(timeZone)];
     return (
       (await new ControlRecords({ client, secret }, ledger, controlRecords, units).enter(
@@ -56,7 +66,7 @@ export async function enterOpening(
   } catch (error) {
     if (!(error instanceof BankError) || error.code !== 'ids_taken') throw error;
   }
-  // Calls that overlap draw different ids, and all go on with those that were created first.
+  // Concurrent calls draw different ids, and all continue with those that were created first.
   if ((await oldestSpare()) === null) await create(spareAccountId(usual, randomInt(2 ** 32)));
   const spare = await oldestSpare();
   if (spare !== null && (await create(spare))) return enter(spare, spare);
@@ -64,4 +74,30 @@ export async function enterOpening(
     'ids_taken',
     "the ids of the institution's own accounts are taken; ask again",
   );
+}
+
+/**
+ * Creates the institution's internal accounts with the given purposes and account codes, unless
+ * they exist.
+ */
+export async function createCoded(
+  institution: Institution,
+  wanted: readonly (readonly [purpose: Parameters<Institution['coded']>[0], code: number])[],
+): Promise<void> {
+  const codes = new Map(wanted.map(([purpose, code]) => [institution.coded(purpose, code), code]));
+  for (const [id, code] of codes) {
+    const account = { id, ledger: institution.ledger.number, code, flags: AccountFlag.spread };
+    await createSpare(institution.client, `the institution's account ${code}`, [account]);
+  }
+}
+
+/** Creates the institution's internal accounts for recoveries and arrears, unless they exist. */
+export async function createLaterAccounts(institution: Institution): Promise<void> {
+  const accounts = Object.entries(LaterOwnCode).map(([name, code]) => ({
+    id: institution.own(name as keyof typeof LaterOwnCode),
+    ledger: institution.ledger.number,
+    code,
+    flags: AccountFlag.spread,
+  }));
+  await createSpare(institution.client, "the institution's accounts for arrears", accounts);
 }

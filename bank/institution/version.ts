@@ -1,6 +1,9 @@
+// Upgrades the version of an institution's stored format and loan rules. Each version locks out
+// earlier releases, so it is entered only when first needed.
+
 import { hash } from 'node:crypto';
 import { AccountFlag } from '../../client/index.ts';
-import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.ts';
+import { BorrowerCode, borrowerAccountId } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import { BankError } from '../basics/error.ts';
 import {
@@ -12,28 +15,36 @@ import {
 import { termsOn } from '../interest/terms.ts';
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import type { Institution, Present } from './institution.ts';
+import { createLaterAccounts } from './own-accounts.ts';
 
-/** From this cluster version on, the service Bank of every server knows books of version 3. */
+/**
+ * The cluster version from which every server's `Bank` service supports institutions of version 3.
+ */
 const CLUSTER_VERSION_FOR_3 = 26;
 
-/** Must precede an institution's first loan with a number. */
+/**
+ * Prepares an institution for numbered loans: fixes its first day, and locks out release 0.2.0.
+ * Call it before opening one.
+ */
 export async function allowNumberedLoans(institution: Institution): Promise<void> {
-  // Due days are dates, which could not move with the first day.
+  // Due days are calendar dates, which could not move with the first day.
   await institution.fixFirstDay();
   await enterVersion1(institution);
 }
 
 /**
- * A runner of release 0.2.0 would skip numbered loans, and book totals that are too low for good. It
- * reads no version, so its close is stopped by a notice that it takes for the time zone, and its work by
- * an account that it takes for a loan of the guard's product. Later releases stop at a version that they
+ * Upgrades an institution of version 0, which locks out release 0.2.0. That release would skip
+ * numbered loans and book interest totals that stay too low. It reads no version, so its day close
+ * is stopped by a notice that it takes for the time zone, and its end-of-day processing by an
+ * account that it takes for a loan of `GUARD_PRODUCT`. Later releases stop at a version that they
  * don't know.
  */
 async function enterVersion1(institution: Institution): Promise<void> {
   if (institution.version > 0) return;
   const { client, controlRecords, ledger } = institution;
   const { today } = await institution.present();
-  // Stored ids derive from the names given to `enter` in this file, so these strings must never change.
+  // Stored ids derive from the names given to `enter` in this file, so these strings must never
+  // change.
   await controlRecords.enter(0, 'the guard', [guardEntry(today), ...noticeEntries()]);
   await createSpare(client, 'the account that stops runners of earlier releases', [
     {
@@ -46,12 +57,16 @@ async function enterVersion1(institution: Institution): Promise<void> {
     },
   ]);
   await createLaterAccounts(institution);
-  // Release 0.3.0 could otherwise enter this after version 2, and the last entry counts.
+  // Use up the id of version 1. Otherwise release 0.3.0 could enter it after version 2, and the
+  // last record wins.
   await controlRecords.enter(0, 'version 1', [versionEntry(1)]);
   await reviseSchedules(institution);
 }
 
-/** Gives the id of the account that stops the work of release 0.2.0. */
+/**
+ * Returns the id of the dummy loan account on which the end-of-day processing of release 0.2.0
+ * fails, to lock it out.
+ */
 export function guardIdOf({ ledger, secret }: Institution): bigint {
   // The stored id derives from this string, so it must never change.
   const party = hash('sha256', `${secret}/the guard`, 'buffer').readBigUInt64BE() >> 1n;
@@ -59,9 +74,9 @@ export function guardIdOf({ ledger, secret }: Institution): bigint {
 }
 
 /**
- * Lets schedules follow the revised rules from the open day on, so that all that is charged stays. This
- * stops programs of release 0.3.0, which would charge otherwise. So an institution that has numbered
- * loans from that release gets here only with new terms, or an order to which the rules matter.
+ * Switches the institution to loan rules version 2 from the open day on, so that earlier charges
+ * stay valid. This locks out release 0.3.0. So an institution with numbered loans from that release
+ * switches only for new terms, or an order that the rules affect.
  */
 export async function reviseSchedules(institution: Institution): Promise<void> {
   const { today } = await institution.present();
@@ -69,26 +84,38 @@ export async function reviseSchedules(institution: Institution): Promise<void> {
   await institution.present();
 }
 
-/** Must precede what programs of release 0.3.0 would overlook, and so get wrong. */
+/**
+ * Upgrades the institution to version 2, and fixes its first day. Call it before booking anything
+ * that release 0.3.0 would overlook.
+ */
 export async function needVersion2(institution: Institution): Promise<void> {
   await enterVersion2(institution);
   await institution.fixFirstDay();
 }
 
-/** Works as `needVersion2` for terms, under which the first day can still be corrected. */
+/**
+ * Upgrades the institution to version 2 if it is older, which locks out release 0.3.0. Its first
+ * day stays correctable.
+ */
 export async function enterVersion2(institution: Institution): Promise<void> {
   if (institution.version >= 2) return;
   await enterVersion1(institution);
   await reviseSchedules(institution);
 }
 
-/** Must precede what programs of release 0.4.0 would overlook, and so get wrong. */
+/**
+ * Upgrades the institution to version 3, and fixes its first day. Call it before booking anything
+ * that release 0.4.0 would overlook. Throws `release_too_old` if the cluster is not ready.
+ */
 export async function needVersion3(institution: Institution): Promise<void> {
   await requireVersion3(institution);
   await institution.fixFirstDay();
 }
 
-/** Works as `needVersion3` for terms, under which the first day can still be corrected. */
+/**
+ * Upgrades the institution to version 3, or throws `release_too_old` if the cluster is not ready.
+ * Its first day stays correctable.
+ */
 export async function requireVersion3(institution: Institution): Promise<void> {
   if (!(await enterVersion3(institution)))
     throw new BankError(
@@ -98,8 +125,9 @@ export async function requireVersion3(institution: Institution): Promise<void> {
 }
 
 /**
- * Lets the amended rules hold from the open day on, which stops programs of release 0.4.0. Gives false,
- * and changes nothing, while a server of that release may still have to serve the institution.
+ * Switches the institution to loan rules version 3 from the open day on, which locks out release
+ * 0.4.0. Returns false, and changes nothing, while the cluster may still have servers of that
+ * release.
  */
 export async function enterVersion3(institution: Institution): Promise<boolean> {
   if (institution.version >= 3) return true;
@@ -115,7 +143,10 @@ async function mayEnterVersion3({ client }: Institution): Promise<boolean> {
   return (await client.topology()).units.some((one) => one.ruleVersion >= CLUSTER_VERSION_FOR_3);
 }
 
-/** Gives the books as they will be once a corrected rule has mattered, for a preview or a quote. */
+/**
+ * Returns `read` as if the institution had switched to loan rules version 3 today, if it has not
+ * yet and could. For previews and quotes.
+ */
 export async function asAmended<Read extends Present>(
   institution: Institution,
   read: Read,
@@ -124,7 +155,10 @@ export async function asAmended<Read extends Present>(
   return isComing ? { ...read, rulesV3From: read.today } : read;
 }
 
-/** True if some terms have late charges, or will lower the rate of loans. */
+/**
+ * Whether any product's terms call for loan rules version 3: they have late charges, or will lower
+ * a loan rate.
+ */
 export function termsNeedAmendment({ terms, today }: Present): boolean {
   return terms.some(({ product, from, rate, late, deposit }) => {
     if (late !== undefined && (late.fee > 0n || late.penaltyRate > 0)) return true;
@@ -132,30 +166,11 @@ export function termsNeedAmendment({ terms, today }: Present): boolean {
   });
 }
 
-/** Enters version 3 if the institution may have instalment loans, and its terms call for that. */
+/**
+ * Switches to loan rules version 3 if the institution may have instalment loans, and its products'
+ * terms call for it.
+ */
 export async function amendForTerms(institution: Institution): Promise<void> {
   if (institution.version === 0 || institution.version >= 3) return;
   if (termsNeedAmendment(await institution.present())) await enterVersion3(institution);
-}
-
-/** Creates the institution's accounts with these purposes and codes, unless they are there. */
-export async function createCoded(
-  institution: Institution,
-  wanted: readonly (readonly [purpose: Parameters<Institution['coded']>[0], code: number])[],
-): Promise<void> {
-  const codes = new Map(wanted.map(([purpose, code]) => [institution.coded(purpose, code), code]));
-  for (const [id, code] of codes) {
-    const account = { id, ledger: institution.ledger.number, code, flags: AccountFlag.spread };
-    await createSpare(institution.client, `the institution's account ${code}`, [account]);
-  }
-}
-
-export async function createLaterAccounts(institution: Institution): Promise<void> {
-  const accounts = Object.entries(LaterOwnCode).map(([name, code]) => ({
-    id: institution.own(name as keyof typeof LaterOwnCode),
-    ledger: institution.ledger.number,
-    code,
-    flags: AccountFlag.spread,
-  }));
-  await createSpare(institution.client, "the institution's accounts for arrears", accounts);
 }

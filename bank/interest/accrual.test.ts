@@ -51,7 +51,7 @@ describe('a published loan of 240,000 at 8.25 %', () => {
   });
 });
 
-it('a correction brings what the days from which it counts would have cost', () => {
+it('a correction adds the interest of the days since its value date', () => {
   const someDay = fc.integer({ min: 20_000, max: 20_100 });
   fc.assert(
     fc.property(
@@ -87,7 +87,7 @@ it.each([
   [-1n, 'carry', { amount: -1n, carried: UNIT_PARTS - 1n, dropped: 0n }],
   [UNIT_PARTS / 2n, 'nearest', { amount: 1n, carried: 0n, dropped: -UNIT_PARTS / 2n }],
   [UNIT_PARTS / 2n - 1n, 'nearest', { amount: 0n, carried: 0n, dropped: UNIT_PARTS / 2n - 1n }],
-] as const)('%s parts are rounded by %s', (parts, rounding, result) => {
+] as const)('%s fractions of a minor unit are rounded by %s', (parts, rounding, result) => {
   expect(rounded(parts, rounding)).toEqual(result);
 });
 

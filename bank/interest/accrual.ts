@@ -3,53 +3,80 @@ import { type DayCount, partsBetween, YEAR_PARTS } from './day-count.ts';
 import { indexOn, periodAt, type Timing } from './periods.ts';
 import { type Rounding, type Terms, termsOn } from './terms.ts';
 
-/** Exact interest is counted in parts, of which a minor unit has this many. Nothing is ever rounded off. */
+/**
+ * Scale of exact interest: the number of fractions in 1 minor unit. Any day's interest is a whole
+ * number of them, so nothing is rounded.
+ */
 export const UNIT_PARTS = BigInt(YEAR_PARTS) * 1_000_000n;
 
 export const DUE_DATE_MAX = 31;
 
-/** A loan's interest rests on these, and on the terms of its product. */
+/** The terms of a loan that, together with its product's terms, determine its interest. */
 export interface Pricing {
   readonly product: number;
-  /** The loan pays this many millionths a year on top of its product's rate. It may be below 0. */
+  /** Added to the product's rate, in millionths a year. May be negative. */
   readonly margin: number;
-  /** Interest is charged on this day of each month, 1 to 31, or on the last day of a shorter one. */
+  /**
+   * Day of the month, 1 to 31, on which a credit line's interest is charged; a shorter month uses
+   * its last day. 0 for an instalment loan.
+   */
   readonly dueDate: number;
-  /** An instalment loan has these in place of a due date. If its rate is fixed, the margin is all of it. */
+  /**
+   * An instalment loan's due days and day count; undefined for a credit line. If `isFixed`,
+   * `margin` is the whole rate.
+   */
   readonly instalments?: Timing & { readonly dayCount: DayCount; readonly isFixed: boolean };
-  /** From these days on, the daily totals have used another rate, or with null the contract's again. */
+  /**
+   * Rates at which the daily interest totals have accrued the loan instead of the contract's, each
+   * from its day on. Null returns to the contract's.
+   */
   readonly overrides?: readonly { readonly from: Day; readonly rate: number | null }[];
 }
 
-/** The principal has changed by this amount. A correction counts from an earlier day than its own. */
+/**
+ * A change of a principal by `amount`, booked on `day`. Its value date `countsFrom` is earlier if
+ * it is backdated.
+ */
 export interface Movement {
   readonly day: Day;
   readonly countsFrom: Day;
   readonly amount: bigint;
-  /** A correction has charged so many minor units at once, which the charge of its day leaves out. */
+  /**
+   * Interest that a backdated correction has charged immediately, in minor units. The regular
+   * charge for that day deducts it.
+   */
   readonly charged?: bigint;
-  /** The amount is a change of an overdraft limit. */
+  /** True if the amount is a change of an overdraft limit, not a payment. */
   readonly isOfLimit?: true;
 }
 
-/** A loan's principal was `opening` before all of these movements. */
+/** The history of a principal balance: its `opening` amount, followed by `movements`. */
 export interface Principal {
   readonly opening: bigint;
   readonly movements: readonly Movement[];
 }
 
-/** Gives a loan's yearly rate under these terms. That of an instalment loan is never below 0. */
+/**
+ * Returns a loan's yearly rate in millionths under the given product terms. An instalment loan's
+ * rate is never negative.
+ */
 export function rateOf({ rate }: Terms, { margin, instalments }: Pricing): number {
   if (instalments === undefined) return rate + margin;
   return instalments.isFixed ? margin : Math.max(0, rate + margin);
 }
 
-/** A credit line's periods go from one of its due days to the next. */
+/**
+ * Returns a loan's interest periods: its instalments' periods, or for a credit line the months
+ * between its due dates.
+ */
 export function timingOf({ dueDate, instalments }: Pricing): Timing {
   return instalments ?? { start: dueDate - 1, count: 0, every: 1, step: 'months' };
 }
 
-/** One minor unit of principal costs this many parts over these days, both included. */
+/**
+ * Returns the interest on 1 minor unit of principal for the days `first` to `last` inclusive, in
+ * fractions of a minor unit.
+ */
 export function costOfDays(
   terms: readonly Terms[],
   pricing: Pricing,
@@ -76,8 +103,9 @@ export function costOfDays(
 }
 
 /**
- * Gives the interest of these days in parts: for each the principal at its end, times rate and day
- * count. The day of a correction also has the difference for all days from which it counts.
+ * Returns the interest for the days `first` to `last` inclusive, in fractions of a minor unit. Each
+ * day accrues on its closing principal. A backdated movement adds, on its booking day, the interest
+ * since its value date.
  */
 export function interestOf(
   terms: readonly Terms[],
@@ -97,14 +125,20 @@ export function interestOf(
     );
 }
 
-/** The corrections of these days have charged so many parts at once. */
+/**
+ * Returns the interest that corrections booked from `first` to `last` have charged immediately, in
+ * fractions of a minor unit.
+ */
 export function chargedAtOnce({ movements }: Principal, first: Day, last: Day): bigint {
   return movements
     .filter(({ day }) => day >= first && day <= last)
     .reduce((sum, { charged = 0n }) => sum + charged * UNIT_PARTS, 0n);
 }
 
-/** A charge of these days has so many parts, beside the remainder of the one before. */
+/**
+ * Returns the interest to charge for the days `first` to `last`, in fractions of a minor unit. It
+ * excludes what corrections have already charged, and the previous charge's remainder.
+ */
 export function chargeableOf(
   terms: readonly Terms[],
   pricing: Pricing,
@@ -115,7 +149,10 @@ export function chargeableOf(
   return interestOf(terms, pricing, principal, first, last) - chargedAtOnce(principal, first, last);
 }
 
-/** A day's corrections have changed the interest of the days before by so many parts that they have not charged. */
+/**
+ * Returns the still uncharged change that the corrections booked on `day` made to earlier days'
+ * interest, in fractions of a minor unit.
+ */
 export function correctedOn(
   terms: readonly Terms[],
   pricing: Pricing,
@@ -131,7 +168,10 @@ export function correctedOn(
     );
 }
 
-/** `amount` is in minor units; the other two are the parts that go along, and those that don't. */
+/**
+ * Rounds exact interest to `amount` minor units. The remainder, in fractions of a minor unit, is
+ * `carried` to the next charge under the rounding `carry`, and otherwise `dropped`.
+ */
 export function rounded(
   parts: bigint,
   rounding: Rounding,
@@ -143,20 +183,29 @@ export function rounded(
     : { amount, carried: 0n, dropped: rest };
 }
 
-/** Loans with these due dates are due on the day. The last day of a month stands for those it lacks. */
+/**
+ * Returns the due dates (days of the month) that fall on `day`. A month's last day also covers the
+ * dates up to 31.
+ */
 export function dueDatesOn(day: Day): number[] {
   const { date } = partsOf(day);
   return date >= 28 && partsOf(day + 1).date === 1 ? daysFrom(date, DUE_DATE_MAX) : [date];
 }
 
-/** No charge goes past a due day, so that late work is rounded as work in time would be. */
+/**
+ * Returns the last day of an interest charge that starts on `first`: `last`, or the day before an
+ * earlier due day. So a late run rounds exactly as a punctual one.
+ */
 export function endOfCharge({ dueDate }: Pricing, first: Day, last: Day): Day {
   let day = first;
   while (day < last && !dueDatesOn(day + 1).includes(dueDate)) day += 1;
   return day;
 }
 
-/** `below` must be above 0. `carry` rounds down. */
+/**
+ * Returns `above / below`, rounded by `rounding`, where `carry` rounds down. `below` must be
+ * positive.
+ */
 export function divide(above: bigint, below: bigint, rounding: Rounding): bigint {
   const towardsZero = above / below;
   const floor = towardsZero * below > above ? towardsZero - 1n : towardsZero;

@@ -2,7 +2,10 @@ import { type Day, daysFrom } from '../basics/dates.ts';
 import { costOfDays, dueDatesOn, type Pricing, rounded } from './accrual.ts';
 import { allocate, DEBTS, type Debt, roundingOn, type Terms, termsOn } from './terms.ts';
 
-/** A borrower has done this, or had it done, on a day. Below 0, all but a repayment lower that debt alone. */
+/**
+ * An event in a credit line's history, on its value date. A negative amount, as of a waiver, lowers
+ * only the debt of that kind.
+ */
 export interface LineEvent {
   readonly day: Day;
   readonly kind: 'draw' | 'fee' | 'interest' | 'repayment';
@@ -11,14 +14,21 @@ export interface LineEvent {
 
 const DEBT_OF_KIND = { draw: 'principal', fee: 'fees', interest: 'interest' } as const;
 
+/** The outcome of replaying a credit line's events. */
 export interface Course {
-  /** The principal at the end of each day, from the first one on. */
+  /** The principal at the end of each day, starting with the first day of the replay. */
   readonly principals: readonly bigint[];
-  /** Negative interest that went to the current account counts below 0. */
+  /**
+   * Total repaid of each debt. Negative interest credited to the current account counts as a
+   * negative payment.
+   */
   readonly paid: Readonly<Record<Debt, bigint>>;
 }
 
-/** Works out how a loan would have gone if all these events had been booked on their days, in order. */
+/**
+ * Replays a credit line from day `first` to `last` as if each event had been booked on its value
+ * date. Corrections book the difference between two such replays.
+ */
 export function courseOf(
   terms: readonly Terms[],
   pricing: Pricing,
@@ -32,7 +42,8 @@ export function courseOf(
   let uncharged = 0n;
   const principals = daysFrom(first, last).map((day) => {
     const today = byDay.get(day) ?? [];
-    // The correction itself charges on the last day, and so pays out negative interest in both courses.
+    // A correction itself charges interest on the last day, so both replays pay out negative
+    // interest then.
     const isDue = day === last || dueDatesOn(day).includes(pricing.dueDate);
     if (isDue || today.some(({ kind }) => kind === 'repayment' || kind === 'interest')) {
       const charge = rounded(uncharged, roundingOn(terms, pricing.product, day - 1));
@@ -44,9 +55,9 @@ export function courseOf(
       if (kind !== 'repayment') {
         const debt = DEBT_OF_KIND[kind];
         owed[debt] += amount;
-        // What was waived, or paid by another program, may be more than this course owes.
+        // What was waived, or paid by another program, may exceed what this replay owes.
         if (owed[debt] >= 0n) continue;
-        // A waiver stays with its fee, which no repayment has paid then.
+        // A waiver stays with its fee, so no repayment counts as having paid that fee.
         if (debt === 'fees') paid.fees += owed.fees;
         owed[debt] = 0n;
         continue;

@@ -1,6 +1,9 @@
 import { DAY_MS, type Day, partsOf } from '../basics/dates.ts';
 
-/** The diary and loans keep the place in this list, so new ones go to its end. */
+/**
+ * The day count conventions. Control records and loans store the index, so add new ones only at the
+ * end.
+ */
 export const DAY_COUNTS = [
   'ACT/360',
   'ACT/365',
@@ -13,30 +16,36 @@ export const DAY_COUNTS = [
 ] as const;
 export type DayCount = (typeof DAY_COUNTS)[number];
 
-/** A year has this many parts. It is divisible by 360, 365 and 366, so each day has a whole number. */
+/**
+ * Scale of year fractions: a year has 1,603,080 parts. It is divisible by 360, 365 and 366, so each
+ * day is a whole number of them.
+ */
 export const YEAR_PARTS = 1_603_080;
 const MONTH_PARTS = YEAR_PARTS / 12;
 const PARTS_OF_360 = YEAR_PARTS / 360;
 
-/** Interest runs from one due day to the next. */
+/** An interest period, from one due day (`start`) to the next (`end`, exclusive). */
 export interface Period {
   readonly start: Day;
   readonly end: Day;
-  /** The period has this many months, or 0 if it is counted in days. */
+  /** Length of the period in months, or 0 if it is defined in days. */
   readonly months: number;
-  /** The loan matures at its end. */
+  /** True if the loan matures at the end of this period. */
   readonly isLast: boolean;
 }
 
 /**
- * Gives the parts of a year from one day to another, both within the period. ACT/365 is Fixed, and
- * ACT/ACT is that of ISDA. Only MONTH/12 can have a fraction of a part, which is left to later days.
+ * Returns the year fraction between two days within `period`, in 1/YEAR_PARTS of a year. ACT/365 is
+ * Fixed, and ACT/ACT is ISDA. Only MONTH/12 rounds, and leaves the remainder to later days.
  */
 export function partsBetween(dayCount: DayCount, period: Period, from: Day, to: Day): number {
   return partsUpTo(dayCount, period, to) - partsUpTo(dayCount, period, from);
 }
 
-/** Contracts also write Act/360, Actual/365 (Fixed), ACT/365F, ACT/ACT ISDA and 30E/360 (ISDA). */
+/**
+ * Normalises a day count's spelling, such as Act/360, Actual/365 (Fixed), ACT/365F or 30E/360
+ * (ISDA). It does not validate.
+ */
 export function dayCountName(text: string): string {
   return text
     .normalize('NFKC')
@@ -47,7 +56,10 @@ export function dayCountName(text: string): string {
     .replace(/(?<=^30E\/360)(?=ISDA$)|(?<=^ACT\/ACT)(?=END$)/, '-');
 }
 
-/** The count begins at some day that is the same for the whole period. */
+/**
+ * Returns the time up to `day` in 1/YEAR_PARTS of a year, from an arbitrary origin. Only
+ * differences within one period are meaningful.
+ */
 function partsUpTo(dayCount: DayCount, { start, end, months, isLast }: Period, day: Day): number {
   switch (dayCount) {
     case 'ACT/360':
@@ -63,7 +75,7 @@ function partsUpTo(dayCount: DayCount, { start, end, months, isLast }: Period, d
     case '30E/360':
       return inThirties(day, (date) => Math.min(date, 30));
     case '30/360': {
-      // ISDA 2006, 4.16 (f): a 31st counts as the 30th only if the period began on one of the two.
+      // ISDA 2006, 4.16 (f): a 31st counts as the 30th only if the period began on a 30th or 31st.
       const isShort = day === start || partsOf(start).date >= 30;
       return inThirties(day, (date) => (isShort ? Math.min(date, 30) : date));
     }
@@ -82,7 +94,10 @@ function inActualYears(day: Day): number {
   return year * YEAR_PARTS + (day - first) * (YEAR_PARTS / (next - first));
 }
 
-/** Every month has 30 days here, and `counted` says as which of them a date counts. */
+/**
+ * Returns the time up to `day` in 1/YEAR_PARTS of a year, with months of 30 days. `counted` maps a
+ * day of the month to the one it counts as.
+ */
 function inThirties(day: Day, counted: (date: number) => number): number {
   const { year, month, date } = partsOf(day);
   return (360 * year + 30 * month + counted(date)) * PARTS_OF_360;

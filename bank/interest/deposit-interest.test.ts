@@ -1,4 +1,5 @@
-// The figures are from 12 CFR 1030 (Regulation DD), appendix A. It gives numbers of days, and the dates are ours.
+// The figures are from 12 CFR 1030 (Regulation DD), appendix A. It gives numbers of days, and the
+// dates are ours.
 import { expect, it } from 'vitest';
 import { parseDay } from '../basics/dates.ts';
 import { rounded } from './accrual.ts';
@@ -8,7 +9,7 @@ import type { Terms } from './terms.ts';
 
 const FIRST = parseDay('day', '2025-01-01');
 
-/** Each rate, in millionths, begins after so many days. */
+/** Each rate, in millionths, comes with the number of days after which it begins. */
 function earned(
   opening: bigint,
   days: number,

@@ -6,10 +6,16 @@ import { type DepositContract, termOn } from './deposit-term.ts';
 import { dueDay, indexOn, type Timing } from './periods.ts';
 import { type Terms, termsOn } from './terms.ts';
 
-/** A product has these rules on a day, whose length is in parts of a year. */
+/**
+ * A deposit product's rules and rates on one day. `length` is that day's year fraction, in
+ * 1/YEAR_PARTS of a year.
+ */
 interface ProductDay {
   readonly rules: DepositRules;
-  /** The first is for a balance above 0. */
+  /**
+   * The rate tiers, ascending by balance. The first is the product's base rate, for balances above
+   * 0.
+   */
   readonly tiers: readonly Tier[];
   readonly length: bigint;
 }
@@ -17,7 +23,9 @@ interface ProductDay {
 const MONTHS = { monthly: 1, quarterly: 3, yearly: 12 } as const;
 const ANY_PERIOD = { start: 0, end: 0, months: 0, isLast: false };
 const MILLION = 1_000_000n;
-/** The day's work asks for the same few days for every deposit. */
+/**
+ * Cache of `productDay`, because end-of-day processing needs the same few days for every deposit.
+ */
 const KNOWN_DAYS = new WeakMap<readonly Terms[], Map<number, ProductDay>>();
 const DAYS_END = 2 ** 21;
 
@@ -33,7 +41,10 @@ function productDay(all: readonly Terms[], product: number, day: Day): ProductDa
   return known.get(key)!;
 }
 
-/** Gives the slices of a balance at the end of a day, each with what a minor unit of it earns in parts. */
+/**
+ * Splits a deposit's closing balance into the slices that earn different rates on `day`. Each comes
+ * with the day's interest on 1 minor unit, in fractions of a minor unit.
+ */
 function slicesOf(
   terms: readonly Terms[],
   { product, firstDay, maturity, fixedRate }: DepositContract,
@@ -56,12 +67,15 @@ function bandsOf(tiers: readonly Tier[], balance: bigint): [amount: bigint, rate
   });
 }
 
-/** The first tier also stands for a balance of 0 or less. */
+/** Returns the highest rate tier that `balance` exceeds, or the first tier if it exceeds none. */
 export function tierOf(tiers: readonly Tier[], balance: bigint): Tier {
   return tiers.findLast(({ above }) => balance > above) ?? tiers[0]!;
 }
 
-/** Gives the product's yearly rate for an amount on a day. With bands it is their mean, rounded down. */
+/**
+ * Returns a deposit product's yearly rate for `amount` on `day`, in millionths. With bands it is
+ * their weighted mean, rounded down.
+ */
 export function rateOf(terms: readonly Terms[], product: number, amount: bigint, day: Day): number {
   const { rules, tiers } = productDay(terms, product, day);
   if (!rules.bands || amount <= 0n) return tierOf(tiers, amount).rate;
@@ -69,7 +83,10 @@ export function rateOf(terms: readonly Terms[], product: number, amount: bigint,
   return Number(yearly / amount);
 }
 
-/** Gives the term that has a day as a contract of its own. A renewal fixes the product's rate for `amount`. */
+/**
+ * Returns the contract of the deposit's term that contains `day`. If a fixed rate has renewed, it
+ * is the product's rate for `amount` at the renewal.
+ */
 export function contractOn(
   terms: readonly Terms[],
   contract: DepositContract,
@@ -85,8 +102,8 @@ export function contractOn(
 }
 
 /**
- * Gives the parts that a day's total has for a deposit. It knows only the balance that is posted, and takes
- * that for the amount with which a term has renewed.
+ * Returns a deposit's interest for one day as the daily totals accrue it, in fractions of a minor
+ * unit. It uses only the posted `balance`, also as the amount with which a term renewed.
  */
 export function accruedOn(
   terms: readonly Terms[],
@@ -100,7 +117,10 @@ export function accruedOn(
   );
 }
 
-/** Gives the parts that the totals of these days have for a deposit. */
+/**
+ * Returns a deposit's interest as the daily totals accrue it for the days `first` to `last`, in
+ * fractions of a minor unit.
+ */
 export function accruedOver(
   terms: readonly Terms[],
   contract: DepositContract,
@@ -115,9 +135,10 @@ export function accruedOver(
 }
 
 /**
- * Gives the parts that a deposit earns on these days of one term, with those that an import has `brought`.
- * A posting counts from the day after its period, however late it was booked. With bands, what a band has
- * earned goes on earning that band's rate. Interest on interest is rounded down to whole parts each day.
+ * Returns the interest that a deposit earns from `first` to `last`, within one term, in fractions
+ * of a minor unit. It includes `brought`, the accrued interest of an import. Posted interest counts
+ * from the day after its period, however late it was booked. With bands, each band's interest
+ * compounds at that band's rate. Compound interest is rounded down to whole fractions each day.
  */
 export function earnedOver(
   terms: readonly Terms[],
@@ -137,7 +158,7 @@ export function earnedOver(
     else if (compound === 'monthly' && i === 0 && brought > 0n)
       earning = [beforeMonth(terms, contract, balance, brought, day)];
     const slices = slicesOf(terms, contract, balance, day);
-    // New terms may have fewer bands.
+    // New terms may have fewer bands than have earned interest.
     for (
       let band = 0;
       slices.length > 0 && band < Math.max(slices.length, earning.length);
@@ -151,7 +172,10 @@ export function earnedOver(
   return earned.reduce((sum, parts) => sum + parts, 0n);
 }
 
-/** Gives those of the parts `accrued` by a day's morning that were earned before its month, at that day's rate. */
+/**
+ * Estimates how much of the interest `accrued` by the start of `day` was earned before that month,
+ * at that day's rate. Both are in fractions of a minor unit.
+ */
 function beforeMonth(
   terms: readonly Terms[],
   contract: DepositContract,
@@ -180,7 +204,10 @@ function balancesOf(
   return balances.map((change) => (balance += change));
 }
 
-/** Gives the tax and then each surcharge on it. A surcharge is rounded down, and none takes more than is left. */
+/**
+ * Returns the withholding tax on `gross` interest, followed by each surcharge on the tax.
+ * Surcharges are rounded down, and capped at what is left.
+ */
 export function taxesOn(gross: bigint, { tax, surcharges }: DepositRules): bigint[] {
   const taxes = [divide(gross * BigInt(tax), MILLION, 'even')];
   let left = gross - taxes[0]!;
@@ -193,8 +220,8 @@ export function taxesOn(gross: bigint, { tax, surcharges }: DepositRules): bigin
 }
 
 /**
- * Gives the day on which the period that has `day` is posted. Savings are posted by the calendar, and a
- * term deposit by the months since its term began.
+ * Returns the next day after `day` on which a deposit's interest is posted. Savings follow the
+ * calendar, and a term deposit counts months from the start of its term.
  */
 export function postingDayAfter(contract: DepositContract, { post }: DepositRules, day: Day): Day {
   const term = termOn(contract, day);

@@ -7,10 +7,12 @@ import { RATE_MAX, type Terms } from './terms.ts';
 export const TIERS_MAX = 16;
 export const SURCHARGES_MAX = 4;
 const ALL = 1_000_000;
-/** All terms of a deposit product agree in these. */
+/** The fields of a deposit product that new terms can't change. */
 const LASTING = ['codes', 'post', 'compound', 'payOut', 'dayCount', 'rounding'] as const;
 
-/** The codes of a product get these names and classes, unless the chart has its own. */
+/**
+ * Default name and required class of each account code that a deposit product names, by its role.
+ */
 export const CODE_ROLES = {
   deposit: ['Deposits', 'liability'],
   accrued: ['Accrued interest payable', 'liability'],
@@ -19,14 +21,17 @@ export const CODE_ROLES = {
 } as const;
 export type CodeRole = keyof typeof CODE_ROLES;
 
-/** Gives the codes that the deposit products among these terms name, each with what it is for. */
+/** Returns the account codes that the deposit products in `terms` use, each with its role. */
 export function codesIn(terms: readonly Terms[]): [role: CodeRole, code: number][] {
   return terms.flatMap(({ deposit }) =>
     (Object.entries(deposit?.codes ?? {}) as [CodeRole, number][]).filter(([, code]) => code !== 0),
   );
 }
 
-/** Throws `bad_input` with the first field that is wrong, after `path`. */
+/**
+ * Validates a deposit product's terms. Throws `bad_input` naming the first invalid field, prefixed
+ * with `path`.
+ */
 export function assertRules(path: string, { rate, dayCount, deposit }: Terms): void {
   const { tiers, tax, surcharges, codes, penalty } = deposit!;
   const refuse = (text: string) => new BankError('bad_input', `${path}${text}`);
@@ -58,8 +63,9 @@ export function assertRules(path: string, { rate, dayCount, deposit }: Terms): v
 }
 
 /**
- * Throws unless new terms fit those that the institution has or gets with them. A product stays of its
- * kind, and deposits that are open rest on its codes and on how it posts.
+ * Throws `terms_differ` unless new `terms` are compatible with `others`. A product stays one for
+ * loans or for deposits, a deposit product keeps its account codes and posting rules, and a code
+ * has only one role.
  */
 export function assertFits(path: string, terms: Terms, others: readonly Terms[]): void {
   const { product, deposit } = terms;
@@ -70,7 +76,7 @@ export function assertFits(path: string, terms: Terms, others: readonly Terms[])
         `product: ${deposit ? 'loans' : 'deposits'} use the number ${product}; take another`,
       );
     if (deposit === undefined) continue;
-    // A product may get its code for the tax later, but only one.
+    // A product may get its tax code later, but can't change it.
     const anyTax = deposit.codes.tax || other.deposit!.codes.tax;
     const lastingOf = (one: Terms) => {
       const { codes } = one.deposit!;
@@ -91,7 +97,9 @@ export function assertFits(path: string, terms: Terms, others: readonly Terms[])
   }
 }
 
-/** True if only some terms of a product have a code for the tax. */
+/**
+ * Whether a deposit product has terms both with and without an account code for withholding tax.
+ */
 export function gainsTaxCode(all: readonly Terms[]): boolean {
   const taxed = new Set(all.filter(({ deposit }) => deposit?.codes.tax).map((one) => one.product));
   return all.some(({ product, deposit }) => deposit?.codes.tax === 0 && taxed.has(product));

@@ -1,9 +1,14 @@
 import { pack, unpack } from '../basics/bits.ts';
 
-/** The diary keeps the places in these lists. */
+/**
+ * How often a deposit's interest can be posted. Control records store the index here and in
+ * `COMPOUNDINGS`, so never reorder them.
+ */
 export const POSTINGS = ['monthly', 'quarterly', 'yearly', 'maturity'] as const;
 export const COMPOUNDINGS = ['posted', 'daily', 'monthly'] as const;
-/** The length of a day must not depend on the period that it lies in. */
+/**
+ * The day counts allowed for deposits: those in which a day's length does not depend on its period.
+ */
 export const DEPOSIT_DAY_COUNTS = [
   'ACT/360',
   'ACT/365',
@@ -12,46 +17,64 @@ export const DEPOSIT_DAY_COUNTS = [
   '30E/360',
 ] as const;
 
-/** A balance above this amount earns this yearly rate, in millionths. */
+/**
+ * A rate tier of a deposit product: the yearly `rate`, in millionths, for balances over `above`
+ * minor units.
+ */
 export interface Tier {
   readonly above: bigint;
   readonly rate: number;
 }
 
-/** Closing a term deposit early costs the sum of these. Shares are in millionths. */
+/** The penalty for closing a term deposit early, which is the sum of these components. */
 export interface PenaltyRule {
-  /** The simple interest of so many days on the amount with which the term began. */
+  /** Charges this number of days' simple interest on the amount with which the term began. */
   readonly days: number;
-  /** A share of that amount. */
+  /** Charges this ratio, in millionths, of the amount with which the term began. */
   readonly ofAmount: number;
-  /** A share of the interest that the term has earned, before tax. */
+  /** Charges this ratio, in millionths, of the interest that the term has earned before tax. */
   readonly ofInterest: number;
   readonly fee: bigint;
-  /** The penalty is at most the term's interest after tax. */
+  /**
+   * True to cap the penalty at the term's interest after tax, so that it never reduces the
+   * principal.
+   */
   readonly sparesPrincipal: boolean;
 }
 
-/** The terms of a deposit product have these beside their rate, which is that of the lowest tier. */
+/** The terms that only deposit products have. The rate of the lowest tier is in `Terms.rate`. */
 export interface DepositRules {
-  /** The deposits, their accrued interest, its expense and the tax have these account codes. `tax` may be 0. */
+  /**
+   * Account codes for the deposits, their accrued interest, the interest expense and the
+   * withholding tax. `tax` is 0 if there is none.
+   */
   readonly codes: Readonly<Record<'deposit' | 'accrued' | 'expense' | 'tax', number>>;
   readonly post: (typeof POSTINGS)[number];
-  /** Interest earns interest once it is posted, from the next day on, or from the next month on. */
+  /**
+   * When interest starts to earn interest: once it is posted, from the next day, or from the next
+   * month.
+   */
   readonly compound: (typeof COMPOUNDINGS)[number];
-  /** Interest goes to the current account instead of the deposit. */
+  /** True if interest is paid to the current account instead of being added to the deposit. */
   readonly payOut: boolean;
-  /** These ascend by `above`. */
+  /** The rate tiers above the product's base rate, ascending by `above`. */
   readonly tiers: readonly Tier[];
-  /** Each slice of the balance earns its own tier's rate. Otherwise all of it earns that of the highest. */
+  /**
+   * True if each slice of the balance earns its own tier's rate. False if the whole balance earns
+   * the rate of the highest tier reached.
+   */
   readonly bands: boolean;
-  /** This many millionths of posted interest are withheld. */
+  /** Withholding tax rate on posted interest, in millionths. */
   readonly tax: number;
-  /** Each of these is withheld on top, in millionths of the tax. */
+  /** Surcharges withheld on top of the tax, each in millionths of the tax. */
   readonly surcharges: readonly number[];
   readonly penalty?: PenaltyRule;
 }
 
-/** A control record has this much of the rules. */
+/**
+ * User data of one of the control records that store a deposit product's rules. `userData32` is its
+ * kind, and `userData128` has the packed values.
+ */
 interface Part {
   readonly userData32: number;
   readonly userData128: bigint;
@@ -70,7 +93,10 @@ const FIELDS = {
   taxRate: 24,
 } as const;
 const RATE_BITS = 24n;
-/** The fee stands above these. */
+/**
+ * Layout of the low bits of a stored penalty rule. Its fee is in the bits above, from `FEE_SHIFT`
+ * on.
+ */
 const PENALTY_FIELDS = { days: 14, ofAmount: 20, ofInterest: 20, sparesPrincipal: 1 } as const;
 const FEE_SHIFT = 55n;
 

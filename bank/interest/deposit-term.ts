@@ -1,36 +1,52 @@
-// A renewal books nothing of its own. The days of each term follow from the first one, and its rate from
-// the product's terms, so the daily totals and all runners agree however late the work is done.
+// A deposit's renewal needs no booking of its own. Each term's days follow from the first term, and
+// its rate from the product's terms. So the daily totals and all processes agree, however late
+// end-of-day processing runs.
 import { type Day, partsOf } from '../basics/dates.ts';
 import { dueDay, indexOn, type Timing } from './periods.ts';
 
-/** A deposit renews with its interest, or without. Its account keeps the places in this list. */
+/**
+ * What a term deposit renews: principal and interest, or principal only. Accounts store the index,
+ * so never reorder them.
+ */
 export const RENEWALS = ['all', 'principal'] as const;
 export type Renewal = (typeof RENEWALS)[number];
 
-/** What a deposit was opened with. */
+/** The terms with which a deposit was opened. */
 export interface DepositContract {
   readonly product: number;
-  /** This is the first day that earns interest here. */
+  /** The first day that earns interest in this system. */
   readonly firstDay: Day;
-  /** Only an imported deposit has this: the day on which it, or its term, began in the other system. */
+  /** For an imported deposit only: the day on which it, or its term, began in the other system. */
   readonly start?: Day;
-  /** The first term ends on this day. Unless the deposit renews, it is paid out and earns nothing then. Savings have null. */
+  /**
+   * End of the first term, or null for savings. A deposit that does not renew earns nothing from
+   * this day on, and is paid out.
+   */
   readonly maturity: Day | null;
-  /** The first term has this yearly rate, in millionths, in place of the product's rates. */
+  /** Fixed yearly rate of the first term, in millionths, or null to follow the product's rates. */
   readonly fixedRate: number | null;
   readonly renew?: Renewal;
 }
 
-/** A deposit that renews has one term after the other. Any other has one, which for savings has no end. */
+/**
+ * One term of a deposit. A renewing deposit has a series of them. Savings have a single one, with a
+ * null `maturity`.
+ */
 export interface Term {
   readonly start: Day;
   readonly maturity: Day | null;
   readonly isRenewed: boolean;
-  /** Terms of whole months end on this day of the month, or on the last of a shorter one. */
+  /**
+   * For renewing terms of whole months: the day of the month on which they end. A shorter month
+   * uses its last day.
+   */
   readonly dayOfMonth?: number;
 }
 
-/** Gives the term that has a day. A maturity is the first day of the next one. */
+/**
+ * Returns the deposit's term that contains `day`. If it renews, a maturity day is the first day of
+ * the next term.
+ */
 export function termOn(contract: DepositContract, day: Day): Term {
   const { firstDay, start = firstDay, maturity, renew } = contract;
   if (maturity === null || renew === undefined) return { start, maturity, isRenewed: false };
@@ -44,7 +60,10 @@ export function termOn(contract: DepositContract, day: Day): Term {
   };
 }
 
-/** A term of whole months renews for as many months, and any other for as many days. */
+/**
+ * Returns the maturities of a renewing deposit. A term of whole months renews for as many months,
+ * and any other for as many days.
+ */
 function renewalsOf(start: Day, maturity: Day): Timing {
   const [from, to] = [partsOf(start), partsOf(maturity)];
   const every = (to.year - from.year) * 12 + to.month - from.month;

@@ -3,23 +3,33 @@ import type { Period } from './day-count.ts';
 
 export const STEPS = ['months', 'days'] as const;
 
-/** Says when a loan's instalments fall due. Periods go on in the same way after the last one. */
+/**
+ * Defines the due days of a loan's `count` instalments. Periods continue at the same interval after
+ * the last one.
+ */
 export interface Timing {
   readonly start: Day;
   readonly count: number;
-  /** Instalments lie so many months or days apart. */
+  /** Interval between instalments, in the months or days of `step`. */
   readonly every: number;
   readonly step: (typeof STEPS)[number];
   /**
-   * The first instalment is due on this day, and periods are counted from it in both directions. So the
-   * first instalment may have the interest of several periods, or of a part of one.
+   * Due day of the first instalment, if not one period after `start`. Periods are counted from it
+   * in both directions, so the first instalment may have the interest of several periods, or of
+   * part of one.
    */
   readonly firstDue?: Day;
-  /** Instalments are due on this day of the month, although the month of `firstDue` ends before it. */
+  /**
+   * Day of the month on which instalments are due, for when the month of `firstDue` is too short
+   * for it.
+   */
   readonly dayOfMonth?: number;
 }
 
-/** Due days are counted from the start, and a month that is too short has its last day. */
+/**
+ * Returns due day `number`, where 1 is the first and 0 is one period before it. A month that is too
+ * short uses its last day.
+ */
 export function dueDay({ start, every, step, firstDue, dayOfMonth }: Timing, number: number): Day {
   const steps = (firstDue === undefined ? number : number - 1) * every;
   if (step === 'days') return (firstDue ?? start) + steps;
@@ -29,7 +39,7 @@ export function dueDay({ start, every, step, firstDue, dayOfMonth }: Timing, num
   return Math.min(first + (dayOfMonth ?? date), firstOfMonth(year, months + 1)) - 1;
 }
 
-/** Periods are indexed from 0. */
+/** Returns the interest period with this index. Period 0 ends on the first due day. */
 export function periodAt(timing: Timing, index: number): Period {
   return {
     start: dueDay(timing, index),
@@ -39,7 +49,10 @@ export function periodAt(timing: Timing, index: number): Period {
   };
 }
 
-/** Gives the index of the period that a day lies in, which is also how many due days have come. */
+/**
+ * Returns the index of the period that contains `day`, which is also the number of due days up to
+ * and on it.
+ */
 export function indexOn(timing: Timing, day: Day): number {
   const [origin, before] = timing.firstDue === undefined ? [timing.start, 0] : [timing.firstDue, 1];
   if (timing.step === 'days') return before + Math.floor((day - origin) / timing.every);
@@ -54,7 +67,9 @@ export function isDueOn(timing: Timing, day: Day): boolean {
   return index > 0 && dueDay(timing, index) === day;
 }
 
-/** Gives the same due days, from that of this number on. */
+/**
+ * Returns a timing with the same due days, renumbered so that due day `number` becomes the first.
+ */
 export function timingFrom(timing: Timing, number: number): Timing {
   const dayOfMonth = timing.dayOfMonth ?? partsOf(timing.firstDue ?? timing.start).date;
   return { ...timing, firstDue: dueDay(timing, number), dayOfMonth };

@@ -2,8 +2,8 @@ import { BankError } from '../basics/error.ts';
 import { RATE_MAX } from './terms.ts';
 
 /**
- * Reads a yearly rate such as "8.25%", "8,25 %" or "-0.5%" as millionths. A bare number could mean a
- * hundred times more. "1,000%" is the only rate in range whose comma could separate thousands.
+ * Parses a yearly rate such as "8.25%", "8,25 %" or "-0.5%" into millionths. It refuses a bare
+ * number, which could be off by a factor of 100, and "1,000%", whose comma is ambiguous.
  */
 export function parseRate(field: string, text: string): number {
   const plain = text.normalize('NFKC').trim().replace('\u2212', '-');

@@ -4,13 +4,13 @@ import type { DayCount } from './day-count.ts';
 import type { DepositRules } from './deposit-rules.ts';
 
 /**
- * With `carry` a charge is rounded down, and the remainder goes into the next one. With `nearest`
- * each is rounded by itself, a half upwards, and with `even` a half goes to the even neighbour. The
- * diary keeps the places in these lists.
+ * The rounding modes for interest. `carry` rounds down and adds the remainder to the next charge,
+ * `nearest` rounds half up, and `even` half to even. Control records store the indexes of this
+ * list, `DEBTS` and `EARLY`, so never reorder them.
  */
 export const ROUNDINGS = ['carry', 'nearest', 'even'] as const;
 export const DEBTS = ['fees', 'interest', 'principal'] as const;
-/** An early payment fills the coming instalments, or those at the end. */
+/** Which instalments a prepayment pays first: the next ones or the last ones. */
 export const EARLY = ['next', 'last'] as const;
 
 export type Rounding = (typeof ROUNDINGS)[number];
@@ -18,10 +18,10 @@ export type Debt = (typeof DEBTS)[number];
 /** An amount for each of a loan's debts, in minor units. */
 export type Debts = Record<Debt, bigint>;
 
-/** A rate is in millionths a year, so this is 1,000 %. It may be as far below 0. */
+/** Largest magnitude of a yearly rate, in millionths: 1,000 %. */
 export const RATE_MAX = 10_000_000;
 
-/** A product has these terms from a day on, until it gets others. */
+/** A loan or deposit product's terms from the day `from` on, until later terms replace them. */
 export interface Terms {
   readonly product: number;
   readonly from: Day;
@@ -29,40 +29,56 @@ export interface Terms {
   readonly rate: number;
   readonly dayCount: DayCount;
   readonly rounding: Rounding;
-  /** A repayment pays these in this order. */
+  /**
+   * Order of payment allocation. A credit line pays its three debts in exactly this order. An
+   * instalment loan pays its due instalments oldest first, and uses the order only for interest and
+   * principal within each. It pays ordinary fees before the due instalments if `fees` is first, and
+   * otherwise after them. Under loan rules version 3, late charges follow both. Instalments that
+   * are not yet due come last.
+   */
   readonly repayment: readonly Debt[];
-  /** @default 'next' */
+  /** Whether a prepayment pays the next instalments or the last ones. @default 'next' */
   readonly early?: (typeof EARLY)[number];
   /**
-   * A borrower who is more days past due than this, on any loan, can't draw on one of this product.
-   * The default is 0, except that a borrower's credit line 0 may then always be drawn.
-   * A deposit closes without a penalty for so many days after it has renewed, by default 7.
+   * For loans: a borrower who is more days past due than this, on any loan, can't draw on a loan of
+   * this product. The default is 0, except that the borrower's credit line 0 may then always be
+   * drawn.
+   * For deposits: the days after a renewal in which closing costs no penalty. The default is 7.
    */
   readonly graceDays?: number;
-  /** Only a product for deposits has these. */
+  /** The rules of a deposit product. Undefined for a loan product. */
   readonly deposit?: DepositRules;
   readonly late?: LateRules;
 }
 
-/** A product's instalment loans are treated so while they are in arrears. */
+/**
+ * A product's terms for instalment loans in arrears: penalty interest, late fee and non-accrual.
+ */
 export interface LateRules {
-  /** Overdue principal costs this many millionths a year on top of the loan's rate. */
+  /** Penalty interest on overdue principal, in millionths a year, on top of the loan's rate. */
   readonly penaltyRate: number;
-  /** An instalment that is more than `feeDays` past due costs this fee, once. */
+  /**
+   * Late fee in minor units, charged once for an instalment that is more than `feeDays` past due.
+   */
   readonly fee: bigint;
   readonly feeDays: number;
-  /** From so many days past due on, interest is no income until it is paid. 0 means never. */
+  /**
+   * Days past due from which a loan is on non-accrual: its interest is not income until it is paid.
+   * 0 means never.
+   */
   readonly nonAccrualDays: number;
 }
 
-/** A product got this rate for days that were closed, from `from` until before `to`. */
+/** A product's rate that was entered retroactively for the closed days [from, to). */
 export interface BackdatedRate extends Pick<Terms, 'product' | 'from' | 'rate'> {
   readonly to: Day;
-  /** This day was open when it was entered. */
+  /** The business day that was open when the rate was entered. */
   readonly enteredOn: Day;
 }
 
-/** Gives one product's terms, as they would be if these rates had been entered in time. */
+/**
+ * Returns one product's terms as they would be if the backdated `rates` had been entered in time.
+ */
 export function withBackdated(
   all: readonly Terms[],
   rates: readonly BackdatedRate[],
@@ -84,7 +100,10 @@ export function withBackdated(
     });
 }
 
-/** `all` must ascend by `from`. The result is undefined before the product's first terms. */
+/**
+ * Returns the product's terms in force on `day`, or undefined before its first terms. `all` must
+ * ascend by `from`.
+ */
 export function termsOn(all: readonly Terms[], product: number, day: Day): Terms | undefined {
   return all.findLast((terms) => terms.product === product && terms.from <= day);
 }
@@ -93,7 +112,10 @@ export function roundingOn(all: readonly Terms[], product: number, day: Day): Ro
   return termsOn(all, product, day)?.rounding ?? 'carry';
 }
 
-/** Shares an amount out among debts. What is left over is in no part. */
+/**
+ * Allocates a credit line's repayment to the debts in `order`, each in full before the next. Any
+ * excess is not allocated.
+ */
 export function allocate(amount: bigint, owed: Readonly<Debts>, order: readonly Debt[]): Debts {
   const paid = { fees: 0n, interest: 0n, principal: 0n };
   let left = amount;

@@ -13,7 +13,10 @@ import { fundedRefund } from './funds.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import type { Uncharged } from './uncharged.ts';
 
-/** A charge has this amount, which may be below 0, for the days from `first` on. */
+/**
+ * An interest charge of `amount` minor units, which may be negative, for the days from `first` to
+ * `next.through`.
+ */
 export interface Charge {
   readonly first: Day;
   readonly amount: bigint;
@@ -21,9 +24,9 @@ export interface Charge {
 }
 
 /**
- * Charges the interest of all days up to `last`, which must be closed, and gives the number of
- * charges that this call has booked. A charge's id follows from its first day, so no day is charged
- * twice or left out, whoever else charges meanwhile.
+ * Charges a credit line's interest up to the closed day `last`. Returns the number of charges that
+ * this call booked. A charge's id derives from its first day, so concurrent callers neither charge
+ * a day twice nor skip one.
  */
 export async function chargeThrough(
   uncharged: Uncharged,
@@ -34,14 +37,15 @@ export async function chargeThrough(
   const { institution, contract } = loan;
   let { charged } = uncharged;
   let count = 0;
-  // The caller may have read the open day before the first day was corrected.
+  // The caller may have read the open day before the institution's first day was corrected.
   if (charged.through < last && !institution.hasClosed(last))
     await institution.controlRecords.closed(last);
   while (charged.through < last) {
     const due = chargeAfter({ ...uncharged, charged }, last, terms);
     const { first, amount, next } = due;
     const booked = await bookCharge(uncharged, due).catch((error: unknown) => {
-      // A loan that was repaid may have had its accounts closed, and nothing is lost then.
+      // A repaid loan's accounts may be closed. That loses nothing if no interest is left to
+      // charge.
       const later = chargeableOf(terms, contract, principal, next.through + 1, last);
       if (isRefusal(error) && amount === 0n && later === 0n) return null;
       throw error;
@@ -55,12 +59,18 @@ export async function chargeThrough(
   return count;
 }
 
-/** True if the ledger takes no charge for this loan now, which says nothing about other loans. */
+/**
+ * Whether an error means that the ledger refuses bookings on this one loan, so that work on other
+ * loans can go on.
+ */
 export function isRefusal(error: unknown): error is BankError {
   return error instanceof BankError && ['refused', 'account_blocked'].includes(error.code);
 }
 
-/** The first transfer has the first of the charge's derived ids. */
+/**
+ * Returns the transfers of an interest charge, with a refund if it is negative. The first has the
+ * charge's first derived id.
+ */
 export function transfersOfCharge(loan: Loan, { first, amount, next }: Charge): NewTransfer[] {
   const charge = loan.transfer(
     TransferCode.charge,
@@ -83,12 +93,16 @@ async function bookCharge({ loan, interestDue }: Uncharged, due: Charge): Promis
   return bookOnce(loan.institution, once, charge!, await fundedRefund(loan, refund));
 }
 
+/**
+ * Returns what the id of the charge from day `first` derives from. Stored ids depend on the name,
+ * so never change it.
+ */
 function onceOf(loan: Loan, first: Day): Once {
   const name = `the charge of account ${loan.account('principal')}`;
   return { day: first, name, account: loan.account('interestDue') };
 }
 
-/** Works out what `chargeThrough` would book. */
+/** Computes a credit line's outstanding interest charges up to day `last`, without booking them. */
 export function chargesDue(uncharged: Uncharged, last: Day, terms: readonly Terms[]): Charge[] {
   const charges: Charge[] = [];
   for (let { charged } = uncharged; charged.through < last; charged = charges.at(-1)!.next)
@@ -96,6 +110,10 @@ export function chargesDue(uncharged: Uncharged, last: Day, terms: readonly Term
   return charges;
 }
 
+/**
+ * Returns the balances after the interest `charges`. Negative interest beyond what is due goes to
+ * the current account.
+ */
 export function afterCharges(balances: LoanBalances, charges: readonly Charge[]): LoanBalances {
   let { interest, current } = balances;
   for (const { amount } of charges) {
@@ -105,7 +123,10 @@ export function afterCharges(balances: LoanBalances, charges: readonly Charge[])
   return { ...balances, interest, current };
 }
 
-/** Gives the next charge of a credit line or an overdraft. */
+/**
+ * Computes the next interest charge of a credit line or overdraft. It ends before the next due day,
+ * or on `last`.
+ */
 export function chargeAfter(
   {
     loan: { contract },
@@ -128,7 +149,10 @@ export function chargeAfter(
   return { first, amount, next: { through, carried, dropped: charged.dropped + dropped } };
 }
 
-/** Negative interest, or what was charged too much, goes to the current account and pays the interest that is due. */
+/**
+ * Returns the transfers that credit negative or overcharged interest to the current account, and
+ * pay any due interest from it.
+ */
 function refundOf(loan: Loan, amount: bigint): NewTransfer[] {
   const current = loan.account('current');
   return [

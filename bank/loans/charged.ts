@@ -5,26 +5,38 @@ import { isDerivedFrom } from '../basics/derived-id.ts';
 import { unseen } from '../basics/error.ts';
 import type { Institution } from '../institution/institution.ts';
 
-/** A loan or a deposit, as far as its interest is read. */
+/** What a loan and a deposit have in common for reading their interest. */
 export interface Bearer {
   readonly institution: Institution;
   readonly unit: number;
   readonly contract: { readonly firstDay: Day };
-  /** Its charges are on this side of its account for interest due. */
+  /**
+   * The side of its account for due interest on which charges are booked: debits for a loan,
+   * credits for a deposit.
+   */
   readonly chargedSide: 'debits' | 'credits';
   account(name: 'principal' | 'interestDue'): bigint;
 }
 
-/** A loan is charged through this day. The numbers are parts of a minor unit. */
+/**
+ * How far a loan's interest has been charged: up to and including the day `through`, with the
+ * rounding remainders.
+ */
 export interface Charged {
   readonly through: Day;
-  /** The remainder goes into the next charge. */
+  /** Remainder that goes into the next charge, in fractions of a minor unit. */
   readonly carried: bigint;
-  /** All charges that were rounded by themselves have left out this much together, or added it. */
+  /**
+   * Sum of the rounding differences of all charges that carried nothing, in fractions of a minor
+   * unit. May be negative.
+   */
   readonly dropped: bigint;
 }
 
-/** A charge has its last day, the remainder, and above its first day what was dropped so far. */
+/**
+ * Returns an interest charge's user data: its last day, the carried remainder, and `dropped << 32 |
+ * first day`.
+ */
 export function userDataOf(first: Day, { through, carried, dropped }: Charged) {
   return {
     userData32: through,
@@ -41,15 +53,18 @@ function chargedOf({ userData32, userData64, userData128 }: Transfer): Charged {
   };
 }
 
-/** Another program may use the same code, but its ids do not follow from a first day. */
+/**
+ * Whether a transfer is one of the bank's interest charges. Another program may use the same code,
+ * but not the derived ids.
+ */
 export function isCharge({ id, code, userData128 }: Transfer): boolean {
   const first = Number(BigInt.asUintN(32, userData128));
   return code === TransferCode.charge && first > 0 && isDerivedFrom(id, first);
 }
 
 /**
- * Says how far each loan is charged, by what was booked up to the time `to`, or up to now. `account` is
- * that for interest due.
+ * Reads how far each loan's interest was charged at the timestamp `to`, or now if that is 0. Also
+ * returns its account for due interest.
  */
 export async function chargedSoFar(
   loans: readonly Bearer[],
@@ -76,7 +91,10 @@ export async function chargedSoFar(
   return charges;
 }
 
-/** The page is of the account for interest due, newest first. Gives null if a later page must tell. */
+/**
+ * Returns how far interest is charged, from a newest-first page of the account for due interest.
+ * Null if the next page must be read.
+ */
 export function chargedIn(loan: Bearer, page: AccountTransfers): Charged | null {
   const last = page.transfers.find(
     (row) =>

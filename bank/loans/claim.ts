@@ -14,11 +14,14 @@ import { BankError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 import { nameOf } from './loan.ts';
 
-// A loan that is written off leaves the balance sheet, and the borrower still owes the money. That
-// claim stands on a memo account, from which recoveries take it. If the write-off is undone, a hold
-// closes that account until the next one.
+// A written-off loan leaves the balance sheet, but the borrower still owes the money. That claim is
+// the balance of a memo account, which recoveries reduce. If the write-off is undone, a pending
+// transfer closes that account until the next write-off.
 
-/** Gives what is left of the claim, or null if the loan is not written off. */
+/**
+ * Returns the unrecovered amount of a written-off loan, or null if it is not written off.
+ * `accounts` must include its memo account `writtenOff`, if that exists.
+ */
 export function claimIn(loan: Loan, accounts: readonly Account[]): bigint | null {
   const claimId = loan.account('writtenOff');
   const account = accounts.find(({ id }) => id === claimId);
@@ -33,7 +36,10 @@ export function closingOfClaim(loan: Loan): NewTransfer {
   return { ...claimTransfer(loan, 0n), flags: TransferFlag.pending | TransferFlag.closingDebit };
 }
 
-/** A write-off after one that was undone begins with these. */
+/**
+ * Returns the transfers that reopen the memo account for written-off debt, if undoing an earlier
+ * write-off closed it.
+ */
 export async function reopeningOfClaim(loan: Loan): Promise<NewTransfer[]> {
   const [account] = await loan.institution.client.lookupAccounts([loan.account('writtenOff')]);
   if (account === undefined || (account.flags & AccountFlag.closed) === 0) return [];
@@ -43,7 +49,10 @@ export async function reopeningOfClaim(loan: Loan): Promise<NewTransfer[]> {
     .map((hold) => voidOf(hold, { id: loan.institution.clock.newId() }));
 }
 
-/** Gives the reason why a write-off can't be undone, if there is one. */
+/**
+ * Returns why the loan's write-off can't be undone (there is none, or money was recovered), or null
+ * if it can.
+ */
 export async function refusalToUndo(loan: Loan, claim: bigint | null): Promise<BankError | null> {
   if (claim === null)
     return new BankError(
@@ -72,12 +81,19 @@ export function nothingOwed(loan: Loan): BankError {
   );
 }
 
+/**
+ * Returns the memo transfer that changes a written-off loan's unrecovered debt (its claim) by
+ * `amount`.
+ */
 export function claimTransfer(loan: Loan, amount: bigint): NewTransfer {
   const contra = loan.institution.own('arrearsContra');
   return loan.transfer(TransferCode.memo, loan.account('writtenOff'), contra, amount);
 }
 
-/** Takes what is offered from the current account, up to the claim. */
+/**
+ * Returns the transfers of a recovery on a written-off loan: the offered amount, at most `claim`,
+ * from the current account to income.
+ */
 export function transfersOfRecovery(
   loan: Loan,
   claim: bigint,
@@ -89,7 +105,10 @@ export function transfersOfRecovery(
   return amount === 0n ? [] : [{ ...recovery, userData128: id }, claimTransfer(loan, -amount)];
 }
 
-/** Takes back what a recovery has paid, to the current account. `id` is that of the reversal. */
+/**
+ * Returns the transfers that reverse a recovery on a written-off loan, back to the current account.
+ * `id` is the reversal's id.
+ */
 export function transfersOfBounce(loan: Loan, id: bigint, recovered: bigint): NewTransfer[] {
   if (recovered === 0n) return [];
   const [income, current] = [loan.institution.own('recoveries'), loan.account('current')];
@@ -97,16 +116,23 @@ export function transfersOfBounce(loan: Loan, id: bigint, recovered: bigint): Ne
   return [returned, claimTransfer(loan, recovered)].map((one) => ({ ...one, userData128: id }));
 }
 
-/** Gives what the repayment of this time has taken from the claim, or null if there was none yet. */
+/**
+ * Returns how much the repayment booked at `timestamp` recovered of written-off debt, or null if
+ * the loan was not written off then.
+ */
 export async function recoveredAt(loan: Loan, timestamp: bigint): Promise<bigint | null> {
   const rows = await changesOfClaim(loan, 2n ** 64n);
   if (!rows.some((row) => row.timestamp < timestamp)) return null;
-  // The next change is its own, unless it has found a claim of 0, which can only rise.
+  // The claim's next change is this repayment's, unless the claim was 0, in which case it can only
+  // rise.
   const next = rows.find((row) => row.timestamp > timestamp);
   return next?.creditAccountId === loan.account('writtenOff') ? next.amount : 0n;
 }
 
-/** A reversal raises the claim too, and is told from a write-off by its user data. */
+/**
+ * Returns the amount of the write-off in force at the timestamp `at`, by default now. Reversed
+ * recoveries raise the claim too, but have user data and are not counted.
+ */
 export async function amountWrittenOff(loan: Loan, at = 2n ** 64n): Promise<bigint> {
   const claim = loan.account('writtenOff');
   return (await changesOfClaim(loan, at))
@@ -114,7 +140,10 @@ export async function amountWrittenOff(loan: Loan, at = 2n ** 64n): Promise<bigi
     .reduce((sum, { amount }) => sum + amount, 0n);
 }
 
-/** Gives the rows between the last write-off that was undone before this time, and the next such. */
+/**
+ * Returns the transfers that changed the written-off debt between the last undoing of a write-off
+ * before `at` and the next undoing.
+ */
 async function changesOfClaim(loan: Loan, at: bigint): Promise<AccountTransfer[]> {
   const rows = await rowsOfClaim(loan);
   const isUndoing = ({ flags }: AccountTransfer) => (flags & TransferFlag.closingDebit) !== 0;
@@ -123,13 +152,19 @@ async function changesOfClaim(loan: Loan, at: bigint): Promise<AccountTransfer[]
   return (end < 0 ? since : since.slice(0, end)).filter(({ amount }) => amount > 0n);
 }
 
-/** These rows are never archived, unlike those of the current account. */
+/**
+ * Reads the transfers of the loan's memo account for written-off debt. Unlike the current
+ * account's, they are never archived.
+ */
 function rowsOfClaim(loan: Loan): Promise<AccountTransfer[]> {
   const query = { code: TransferCode.memo };
   return Array.fromAsync(loan.institution.client.statement(loan.account('writtenOff'), query));
 }
 
-/** Gives the memo accounts that these transfers need, unless they are among those that were read. */
+/**
+ * Returns the loan's memo accounts that must be created for `transfers`, because they are not among
+ * the accounts that were read.
+ */
 export function missingMemoAccounts(
   loan: Loan,
   transfers: readonly NewTransfer[],
@@ -144,7 +179,8 @@ export function missingMemoAccounts(
     );
     if (!isNeeded || known.some((account) => account.id === id)) return [];
     if (isSuspense) return { id, ledger, code, flags: AccountFlag.debitsMustNotExceedCredits };
-    // The daily work finds loans in arrears by these accounts, so they have the contract too.
+    // End-of-day processing finds loans in arrears by these accounts, so they store the contract
+    // too.
     return { id, ledger, code, flags: AccountFlag.creditsMustNotExceedDebits, ...loan.userData };
   });
 }

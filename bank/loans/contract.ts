@@ -11,34 +11,44 @@ import { RATE_MAX } from '../interest/terms.ts';
 import { LAST_DAY } from '../schedule/agreement.ts';
 
 /**
- * What a loan was opened with is stored in the user data of its account for the principal: the
- * product in `userData32`, the margin in `userData64`, and the rest in `userData128`.
+ * The terms with which a loan was opened. They are stored in the user data of its principal
+ * account: the product in `userData32`, the margin in `userData64`, and the rest in `userData128`.
  *
- * A loan with a number, a negative margin or a due day above 28 has `GUARD_PRODUCT` as its product, and
- * `product << 32 | margin` in `userData64`, with the margin in 32 bits of two's complement. Release
- * 0.2.0 fails on the terms of that product, and so cannot misread the loan.
+ * Release 0.2.0 would misread a loan with a number, a negative margin or a due day above 28. Such a
+ * loan stores `GUARD_PRODUCT`, on whose terms that release fails, and has `product << 32 | margin`
+ * in `userData64`. The margin is in 32 bits of two's complement.
  */
 export interface Contract extends Pricing {
-  /** The loan was opened on this business day. */
+  /** The business day on which the loan was opened. */
   readonly firstDay: Day;
-  /** A borrower's further loans have a number from 1 on. Without one this is the credit line 0. */
+  /**
+   * The loan's number among its borrower's loans, from 1 on. Undefined for the borrower's credit
+   * line 0.
+   */
   readonly number?: number;
-  /** The current account of a loan with a number has its spare id. */
+  /**
+   * For a numbered loan: true if the borrower's current account has its fallback id, because the
+   * usual id was taken.
+   */
   readonly hasSpareCurrent?: boolean;
-  /** The loan was paid out by another system. */
+  /** True if another system paid the loan out, and it was imported. */
   readonly isImported?: boolean;
 }
 
 export type UserData = Pick<Account, 'userData32' | 'userData64' | 'userData128'>;
 
 /**
- * Bit layout of a contract in `userData128`, from the lowest bit on. It uses 127 of the 128 bits. It is a
- * stored format: never move or resize a field. The fields from `count` to `lateDates` are 0 for a credit line.
+ * Bit layout of a contract in `userData128`, from the lowest bit on. It uses 127 of the 128 bits.
+ * It is a stored format: never move or resize a field. The fields from `count` to `lateDates` are 0
+ * for a credit line.
  */
 export const CONTRACT_LAYOUT = checkedLayout(128, {
   firstDay: 32,
   dueDate: 8,
-  /** 1 if `firstDay` is a first day that the institution has since corrected, but the loan was really opened on it. */
+  /**
+   * 1 if `firstDay` equals a first day of the institution that was replaced before the loan was
+   * opened. The loan then keeps its day.
+   */
   isOnFormerFirstDay: 1,
   number: 10,
   hasSpareCurrent: 1,
@@ -55,7 +65,10 @@ export const CONTRACT_LAYOUT = checkedLayout(128, {
 });
 const ALL_ZERO = unpack(CONTRACT_LAYOUT, 0n);
 
-/** Returns `layout`, or throws if its fields need more than `bits` together, or one is too wide for a number. */
+/**
+ * Returns `layout`, or throws if its fields need more than `bits` together, or one is too wide for
+ * a number.
+ */
 export function checkedLayout<Field extends string>(bits: number, layout: Layout<Field>) {
   const widths = Object.values<number>(layout);
   assert(widths.reduce((a, b) => a + b) <= bits, `the fields fit into ${bits} bits`);
@@ -63,12 +76,18 @@ export function checkedLayout<Field extends string>(bits: number, layout: Layout
   return layout;
 }
 
-/** Earlier releases would misread such a contract. */
+/**
+ * Whether release 0.2.0 would misread this contract, so that it must be stored under
+ * `GUARD_PRODUCT`.
+ */
 export function needsGuard({ margin, dueDate, number = 0 }: Omit<Contract, 'firstDay'>): boolean {
   return margin < 0 || dueDate > 28 || number > 0;
 }
 
-/** False for user data that no release has written. */
+/**
+ * Whether a decoded contract is valid. False for user data that no release writes, as on another
+ * program's account.
+ */
 export function isContract(contract: Contract): boolean {
   const { margin, dueDate, firstDay, number = 0, instalments } = contract;
   if (Math.abs(margin) > RATE_MAX || firstDay < 1 || firstDay > LAST_DAY) return false;

@@ -10,18 +10,19 @@ import { type Basis, bookOffer, headOf, type Repayment } from './offer.ts';
 import type { Receipt } from './order.ts';
 import { repriceLine } from './reprice.ts';
 
+/** A loan order for a backdated draw or repayment. */
 export interface Correction extends Repayment {
   readonly kind: 'draw' | 'repayment';
-  /** The draw or repayment should have been booked on this day. */
+  /** Value date: the day on which the draw or repayment should have been booked. */
   readonly day: Day;
 }
 
 /**
- * Books a draw or repayment of an earlier day by transfers of today. The loan is worked out twice,
- * with it and without it, and the difference is booked: a repayment that came earlier leaves less
- * interest for each later one, which then pays more principal. Today's total puts the interest right,
- * and today's charge gives back what was charged too much. What was charged too little is charged at
- * once, since the later repayments would have paid it.
+ * Books a backdated draw or repayment on a credit line. It replays the line with and without it,
+ * and books the difference today: an earlier repayment leaves less interest for each later one,
+ * which then pays more principal. Today's interest total corrects the accrual, and today's charge
+ * refunds overcharged interest. Undercharged interest is charged at once, because the later
+ * repayments would have paid it.
  */
 export async function correctLine(loan: Loan, correction: Correction): Promise<Receipt> {
   const { kind, day, amount, note } = correction;
@@ -36,7 +37,7 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
   }
   const code = kind === 'draw' ? TransferCode.backdatedDraw : TransferCode.backdatedRepayment;
   const head = { ...headOf(loan, code, correction), userData32: day };
-  // A backdated rate that came to the line afterwards would count this order a second time.
+  // Apply backdated rates first. Applied afterwards, they would count this order a second time.
   await repriceLine(loan, await loan.institution.present());
   const sequel = async (basis: Basis) => {
     const events = await creditLineEventsOf(loan, basis.today);
@@ -50,7 +51,10 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
   return { isNew, day };
 }
 
-/** A draw that has been repaid since must have fitted the limit on each of its days too. */
+/**
+ * Returns `over_limit` if a backdated draw would have exceeded the limit on any day since, even if
+ * it is repaid by now. Otherwise null.
+ */
 async function overLimitBefore(
   loan: Loan,
   { credit, today }: Basis,
@@ -59,7 +63,7 @@ async function overLimitBefore(
   is: Course,
 ): Promise<BankError | null> {
   const { institution, contract, unit } = loan;
-  // A draw books no version, so both of its accounts must be read at one moment.
+  // A draw claims no version, so its two accounts must be read at one moment.
   const [now, limits] = await Promise.all([loan.unreserved(), limitsOf(loan, credit)]);
   const changes = await Promise.all(
     limits.slice(1).map(async ({ limit, timestamp }, i) => ({

@@ -9,9 +9,9 @@ import { isCharge } from './charged.ts';
 import { ACCOUNT_OF_DEBT, isCorrection, type Loan } from './loan.ts';
 
 export interface CreditLineEvent extends LineEvent {
-  /** Another program has changed the principal, and not the credit that is left. */
+  /** True if another program changed the principal, without changing the available credit. */
   readonly isForeign?: boolean;
-  /** Repayments and corrections have this. */
+  /** Id of the loan order, for repayments and backdated orders only. */
   readonly orderId?: bigint;
 }
 
@@ -22,8 +22,8 @@ const OFFERS: readonly number[] = [
 ];
 
 /**
- * Reads what the borrower has done, without the repayments that were reversed. Earlier corrections
- * count at the end of their days.
+ * Reads a credit line's history from its accounts, in the order of booking and without reversed
+ * repayments. A backdated order counts at the end of its value date.
  */
 export async function creditLineEventsOf(loan: Loan, today: Day): Promise<CreditLineEvent[]> {
   const { client, controlRecords } = loan.institution;
@@ -35,7 +35,7 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
     ),
     Promise.all(DEBTS.map((debt) => read(ACCOUNT_OF_DEBT[debt]))),
   ]);
-  // The marks are read last, so that no head lacks its own.
+  // Read the version records last, so that each order found above has its record.
   const marks = await read('undrawn', TransferCode.turn);
   const starts = new Set(marks.filter((row) => isMark(loan, row)).map((row) => row.timestamp - 1n));
   const heads = onCurrent.flat().filter(({ timestamp }) => starts.has(timestamp));
@@ -63,8 +63,9 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
 }
 
 /**
- * An order on a credit line begins between cash and the current account, where any program may book the
- * same. Only the bank's own is followed at once by the mark of the loan's version.
+ * Whether a transfer from cash to the current account is the first of one of the bank's loan
+ * orders. Any program may book such a transfer, but only the bank's is directly followed by the
+ * loan's version record.
  */
 export async function isHead(loan: Loan, { timestamp }: AccountTransfer): Promise<boolean> {
   const query = { code: TransferCode.turn, from: timestamp + 1n, to: timestamp + 1n };
@@ -77,25 +78,31 @@ function isMark(loan: Loan, { id }: AccountTransfer): boolean {
   return isDerivedFrom(id, loan.openedOn);
 }
 
-/** True for the bank's rows on a debt that the course works out by itself, from the offers with these ids. */
+/**
+ * Whether a transfer on a debt account is one that a replay computes itself, such as a charge or a
+ * payment of one of `orders`, and so is no input event.
+ */
 function isWorkedOut(loan: Loan, row: AccountTransfer, orders: ReadonlySet<bigint>): boolean {
   const { code, debitAccountId, creditAccountId, flags, userData128 } = row;
   const passes = (name: 'losses' | 'accrued') =>
     [debitAccountId, creditAccountId].includes(loan.institution.own(name));
   if (code === TransferCode.payment && debitAccountId === loan.account('current')) {
-    // A refund pays the interest that is due.
+    // A refund of interest pays the interest that is due.
     const isRefund =
       (flags & TransferFlag.balancingCredit) !== 0 &&
       creditAccountId === loan.account('interestDue');
     return isRefund || orders.has(userData128);
   }
-  // A line takes corrections only once its write-off is undone.
+  // A credit line accepts corrections only after its write-off is undone, so losses cancel out.
   if (code === TransferCode.loss) return passes('losses');
   const isAtOnce = code === TransferCode.backdatedCharge && passes('accrued');
   return isAtOnce || isCharge(row) || isCorrection(loan, row);
 }
 
-/** Draws, fees, waivers and all that other programs post change one debt by their amount. */
+/**
+ * Returns the event for a draw, fee, waiver or foreign transfer, each of which changes one debt by
+ * its amount. Null for a pending or voiding transfer.
+ */
 function changeIn(loan: Loan, debt: Debt, row: AccountTransfer, day: Day): CreditLineEvent | null {
   const { code, debitAccountId, creditAccountId, flags, userData128 } = row;
   if ((flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) !== 0) return null;
@@ -110,7 +117,10 @@ function changeIn(loan: Loan, debt: Debt, row: AccountTransfer, day: Day): Credi
   return { day, kind: 'interest', amount: isRepricing ? BigInt.asIntN(128, userData128) : amount };
 }
 
-/** `row` is the head of an order. Gives null for a reversal. */
+/**
+ * Decodes a repayment or backdated order of a credit line from its first transfer, booked on `day`.
+ * Null for a reversal.
+ */
 export function offerIn(loan: Loan, row: AccountTransfer, day: Day): CreditLineEvent | null {
   const kind = row.code - offsetOf(loan);
   if (!OFFERS.includes(kind)) return null;
@@ -118,7 +128,7 @@ export function offerIn(loan: Loan, row: AccountTransfer, day: Day): CreditLineE
     row.amount === 0n || row.amount === row.userData128,
     'all of an offer is paid in, or none',
   );
-  // The day that a correction names may be a first day that was corrected since.
+  // A correction's value date may be a first day that has since been corrected.
   const named = Math.min(Math.max(row.userData32, loan.contract.firstDay), day);
   return {
     day: kind === TransferCode.repayment ? day : named,
@@ -128,6 +138,10 @@ export function offerIn(loan: Loan, row: AccountTransfer, day: Day): CreditLineE
   };
 }
 
+/**
+ * Returns what is added to the transfer codes of a credit line's orders: 0 for line 0, an offset
+ * for numbered lines.
+ */
 export function offsetOf({ number }: Loan): number {
   return number === 0 ? 0 : NUMBERED_CODES;
 }

@@ -4,16 +4,16 @@ import { claimIn } from './claim.ts';
 import { type Loan, unreservedOf } from './loan.ts';
 
 /**
- * The credit that is left is `undrawn - overLimit`. The ledger keeps `undrawn` from going below 0, so
- * what is drawn beyond the limit stands on a second account. Both are above 0 only after a repayment by
- * a release that does not know that account.
+ * A credit line's available credit, which is `undrawn - overLimit`. The ledger keeps `undrawn` from
+ * going negative, so a second account has what is drawn beyond the limit. Both are positive only
+ * after a repayment by a release that does not know that account.
  */
 export interface Credit {
   readonly undrawn: bigint;
   readonly overLimit: bigint;
-  /** The second account is created when it is first needed. */
+  /** Whether the account for drawings beyond the limit exists. It is created when first needed. */
   readonly hasOverLimit: boolean;
-  /** A loan that is written off has this claim left. */
+  /** Unrecovered amount of a written-off loan, or null if the loan is not written off. */
   readonly claim: bigint | null;
 }
 
@@ -34,13 +34,19 @@ export function creditOf(loan: Loan, accounts: readonly Account[]): Credit {
   };
 }
 
-/** Gives the balances after the credit has grown by `change`. At most one of them is above 0. */
+/**
+ * Returns the two balances after the available credit has changed by `change`. At most one of them
+ * is positive.
+ */
 export function creditAfter(credit: Credit, change: bigint): Pick<Credit, 'undrawn' | 'overLimit'> {
   const left = credit.undrawn - credit.overLimit + change;
   return left < 0n ? { undrawn: 0n, overLimit: -left } : { undrawn: left, overLimit: 0n };
 }
 
-/** These transfers make the credit grow by `change`, which may be below 0. */
+/**
+ * Returns the transfers that change a credit line's available credit by `change`, which may be
+ * negative.
+ */
 export function creditTransfers(loan: Loan, credit: Credit, change: bigint): NewTransfer[] {
   const { undrawn, overLimit } = creditAfter(credit, change);
   const granted = loan.institution.own('granted');

@@ -11,8 +11,9 @@ import type { Basis } from './offer.ts';
 import { transfersOfRepricing } from './reprice.ts';
 
 /**
- * Gives the transfers that take a loan from one course to another, which differs from `day` on. The
- * current account settles the rest, so nothing stays on the account for corrections.
+ * Returns the transfers that correct a credit line from the replay `was` to the replay `is`, which
+ * differ from `day` on. The current account takes the net amount, so nothing stays on the transit
+ * account for corrections.
  */
 export function differenceOf(
   loan: Loan,
@@ -26,7 +27,7 @@ export function differenceOf(
     ...loan.transfer(TransferCode.correction, accountId, institution.own('corrections'), amount),
     userData32: day,
   });
-  // Transfers beside the bank's own may have left less than the two courses reckon with.
+  // Foreign transfers may have left less debt than the two replays assume.
   const gaps = is.principals.map((principal, i) => principal - was.principals[i]!);
   const principal = max(gaps.at(-1)!, -owed.principal);
   const steps = gaps
@@ -41,7 +42,7 @@ export function differenceOf(
   const charged = max(rounded(parts, rounding).amount, 0n);
   const interest = max(was.paid.interest - is.paid.interest, -owed.interest - charged);
   const transfers = [
-    // The principal must never go below 0 on the way.
+    // Increases come first, so that the principal never goes below 0 within the chain.
     ...steps
       .sort((a, b) => Number(b.amount > 0n) - Number(a.amount > 0n))
       .map(({ amount, day }) => corrected(loan.account('principal'), amount, day)),
@@ -52,7 +53,8 @@ export function differenceOf(
   ]
     .filter(({ amount }) => amount > 0n)
     .map((one) => ({ ...one, userData128: id }));
-  // The totals price the days before by the rates that were in force then.
+  // The daily totals price earlier days at the rates in force then, so backdated rates need their
+  // own correction.
   const movements = steps.map(({ amount, day }) => ({ day: today, countsFrom: day, amount }));
   const rates = withBackdated(terms, backdated, contract.product);
   const repricing = transfersOfRepricing(loan, terms, rates, { opening: 0n, movements }, { today });
@@ -60,7 +62,11 @@ export function differenceOf(
   return [...chargeAtOnce(loan, id, charged), ...transfers, ...repriced];
 }
 
-/** The second transfer repeats the amount on the principal, whose rows alone the next charge reads. */
+/**
+ * Returns the transfers that charge `amount` of backdated interest immediately, for the order `id`.
+ * The second records it on the principal account, because the next regular charge reads only that
+ * account.
+ */
 export function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfer[] {
   if (amount === 0n) return [];
   const { institution } = loan;

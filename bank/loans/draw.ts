@@ -18,7 +18,10 @@ import {
 } from './order.ts';
 import { nextVersion, sendAsVersion, untilBooked, type Version } from './version.ts';
 
-/** A draw's transfers are booked as one chain. */
+/**
+ * Returns a draw's two transfers, for one atomic chain: the first uses up undrawn credit, the
+ * second pays out to the current account.
+ */
 export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[] {
   const granted = loan.institution.own('granted');
   return [
@@ -27,11 +30,14 @@ export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[
   ];
 }
 
-/** The ledger itself keeps the limit. */
+/**
+ * Books a draw on a credit line. The ledger enforces the limit, so it needs no version record.
+ * Throws `over_limit`.
+ */
 export async function sendDraw(loan: Loan, order: Order): Promise<BookedOrder> {
   const transfers = transfersOfDraw(loan, order);
   const { overLimit } = await assertNotWrittenOff(loan, 'a draw', transfers[0]!);
-  // An earlier release frees credit with each repayment, also while the loan is over its limit.
+  // An earlier release frees credit with each repayment, even while the loan is over its limit.
   if (overLimit > 0n) {
     const [undrawn, over] = [loan.account('undrawn'), loan.account('overLimit')];
     const offset = loan.transfer(TransferCode.limit, undrawn, over, overLimit);
@@ -52,7 +58,10 @@ export function feeOf(loan: Loan, { id, amount }: Order): NewTransfer {
   return { ...loan.transfer(TransferCode.fee, loan.account('feesDue'), income, amount), id };
 }
 
-/** A fee books a version, so that it can't pass a write-off. */
+/**
+ * Charges a fee on a credit line. It claims the loan's next version, so that it can't race with a
+ * write-off.
+ */
 export function sendFee(loan: Loan, order: Order): Promise<BookedOrder> {
   const fee = feeOf(loan, order);
   return untilBooked('the fee', async () => {
@@ -68,7 +77,10 @@ async function assertNotWrittenOff(loan: Loan, what: string, head: NewTransfer):
   return credit;
 }
 
-/** Gives null if the chain has met a limit, or another order has booked the version. */
+/**
+ * Sends an order's chain, with a version record if `version` is given. Returns null if it exceeded
+ * a limit, or another order claimed that version first.
+ */
 async function send(
   loan: Loan,
   what: string,

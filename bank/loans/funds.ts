@@ -1,13 +1,15 @@
-// The ledger judges each debit by itself, and refuses all while an account is overdrawn, or while holds
-// and blocked amounts exceed what it has. The bank judges an order by what it takes on the whole.
+// The ledger checks each debit separately, and refuses all debits while an account is overdrawn, or
+// its holds and frozen amounts exceed its balance. The bank checks a loan order by its net effect
+// instead.
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
 /**
- * Gives a chain as the current account can take it, or the refusal of one that takes more than is
- * `free` there. A chain that does not lower the balance is never refused.
+ * Checks a chain's net effect on the current account, which has `free` available. Returns
+ * `insufficient_funds` if it takes more, or else the chain, with debits flagged to overdraw where
+ * needed. A chain that does not lower the balance is never refused.
  */
 export function withinFunds(
   loan: Loan,
@@ -24,7 +26,7 @@ export function withinFunds(
   }
   if (left < 0n && left < free) return shortageOf(loan, free, -left, transfers[0]!);
   if (!isShort || left < free) return [...transfers];
-  // Servers ask for no role where the chain's own credits cover these debits.
+  // Servers require no role for this flag if the chain's own credits cover the debits.
   return transfers.map((one) =>
     one.debitAccountId === current && one.amount > 0n
       ? { ...one, flags: (one.flags ?? 0) | TransferFlag.overdrawing }
@@ -32,7 +34,10 @@ export function withinFunds(
   );
 }
 
-/** Works as `withinFunds` for a refund, which takes no more from the current account than it brings. */
+/**
+ * Returns an interest refund's transfers, flagged so that they pass even if the current account is
+ * overdrawn. They must take no more from it than they credit.
+ */
 export async function fundedRefund(
   loan: Loan,
   refund: readonly NewTransfer[],

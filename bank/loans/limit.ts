@@ -20,13 +20,18 @@ import {
 import { markOf, nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from './version.ts';
 
 export interface NewLimit {
-  /** The same id again changes nothing, also after a later change. */
+  /**
+   * The order's idempotency key. Repeating it changes nothing, even after a later change of the
+   * limit.
+   */
   readonly id: bigint;
-  /** The borrower may owe this much principal from now on. It may be 0. */
+  /**
+   * The new credit limit: the most principal that the borrower may owe, in minor units. May be 0.
+   */
   readonly limit: bigint;
 }
 
-/** The loan has had this limit since its unit booked it at this time. */
+/** A credit line's limit, with the timestamp of the transfer that set it. */
 export interface Limit {
   readonly limit: bigint;
   readonly timestamp: bigint;
@@ -71,7 +76,9 @@ export async function setLimitOfLine(
   return { isNew, day: await dayOfBooking(loan.institution, loan.unit, timestamp) };
 }
 
-/** Gives all limits that the loan has had, the oldest first. There are none if its opening broke off. */
+/**
+ * Reads all limits that a credit line has had, oldest first. Empty if its opening was interrupted.
+ */
 export async function limitsOf(loan: Loan, { hasOverLimit }: Credit): Promise<Limit[]> {
   const query = { code: TransferCode.newLimit, side: 'debits' } as const;
   const [grant, changes] = await Promise.all([
@@ -87,9 +94,12 @@ export async function limitsOf(loan: Loan, { hasOverLimit }: Credit): Promise<Li
   ];
 }
 
-/** Finds the limit of the opening. Release 0.2.0 may have gone past more burnt ids than `bookOnce` tries. */
+/**
+ * Finds the transfer that granted a loan's initial limit. It scans the statement, because release
+ * 0.2.0 may have skipped more failed ids than `bookOnce` tries.
+ */
 export function findGrant(loan: Loan): Promise<AccountTransfer | undefined> {
-  // With a condition the server would go through the whole statement to fill the page.
+  // With a filter, the server would scan the whole statement to fill the page.
   return findRow(
     loan.institution.client,
     loan.account('undrawn'),

@@ -50,10 +50,16 @@ export const ACCOUNT_OF_DEBT = {
 
 const CODES = { ...BorrowerCode, ...LaterBorrowerCode };
 
-/** All borrowers add to the institution's accounts, whose sums end at 2^128, so none may fill them. */
+/**
+ * Largest amount of an order, in minor units. All borrowers add to the institution's accounts,
+ * whose totals end at 2^128, so none may fill them.
+ */
 const AMOUNT_MAX = 10n ** 30n;
 
-/** A borrower's credit line or instalment loan with one institution. All share one current account. */
+/**
+ * A borrower's credit line or instalment loan with one institution: its contract and account ids. A
+ * borrower's loans share one current account.
+ */
 export class Loan {
   readonly institution: Institution;
   readonly party: bigint;
@@ -81,19 +87,20 @@ export class Loan {
     return accounts.map((account) => Loan.of(institution, account)).find(Boolean) ?? null;
   }
 
-  /** Gives null for an account that is not the principal of a loan. */
+  /** Returns the loan whose principal account this is, or null if it is not such an account. */
   static of(institution: Institution, account: Account): Loan | null {
     const { number: ledger } = institution.ledger;
     const isPrincipal = account.ledger === ledger && account.code === BorrowerCode.principal;
     if (!isPrincipal || !hasBankId(account.id, ledger, account.code)) return null;
     const { contract, isOnFormerFirstDay } = contractIn(account);
-    // The account that stops earlier releases has no other product (institution/version.ts).
+    // Only the dummy account that locks out release 0.2.0 decodes to this product
+    // (institution/version.ts).
     if (contract.product === GUARD_PRODUCT || !isContract(contract)) return null;
     if ((account.flags & BORROWER_FLAGS.principal) === 0) return null;
     return new Loan(institution, account.id >> 64n, contract, account.id, isOnFormerFirstDay);
   }
 
-  /** Gives the instalment loan that has this memo account. */
+  /** Returns the instalment loan that a memo account belongs to, or null if there is none. */
   static ofMemo(institution: Institution, account: Account): Loan | null {
     const code = BorrowerCode.principal;
     const loan = Loan.of(institution, { ...account, id: siblingId(account.id, code), code });
@@ -121,14 +128,20 @@ export class Loan {
     this.#isOnFormerFirstDay = isOnFormerFirstDay;
   }
 
-  /** A loan that was opened before its institution's first day was corrected begins on the new one. */
+  /**
+   * The loan's contract. If the institution's first day was corrected after the loan was opened on
+   * it, `firstDay` is the corrected one.
+   */
   get contract(): Contract {
     const { firstDay, formerFirstDays } = this.institution;
     const hasMoved = !this.#isOnFormerFirstDay && formerFirstDays.includes(this.openedOn);
     return hasMoved ? { ...this.#stored, firstDay } : this.#stored;
   }
 
-  /** The loan's ids are derived from this day, which no correction of the first day changes. */
+  /**
+   * The opening day as stored. The loan's ids derive from it, so a correction of the institution's
+   * first day does not change it.
+   */
   get openedOn(): Day {
     return this.#stored.firstDay;
   }
@@ -141,6 +154,7 @@ export class Loan {
     return userDataOfContract(this.#stored, this.#isOnFormerFirstDay);
   }
 
+  /** Returns the id of one of the loan's accounts, or of the borrower's current account. */
   account(name: keyof typeof BorrowerCode | keyof typeof LaterBorrowerCode): bigint {
     const code = CODES[name];
     const { number = 0, hasSpareCurrent } = this.#stored;
@@ -149,7 +163,8 @@ export class Loan {
       return borrowerAccountId(this.institution.ledger.number, this.party, code);
     }
     if (number > 0 || name in BorrowerCode) return siblingId(this.#principalId, code);
-    // These are created late, so they always have ids that no other ledger's writer can guess.
+    // These accounts are created later, so they always get ids that no other ledger's writer can
+    // guess.
     this.#spareId ??= principalIdsOf(this.institution, this.party)[1];
     return siblingId(this.#spareId, code);
   }
@@ -159,8 +174,8 @@ export class Loan {
   }
 
   /**
-   * Makes a transfer with a new id. An amount below 0 goes the other way. On the current account, which
-   * the borrower's loans share, `userData64` is the loan's number.
+   * Builds a transfer with a new id. A negative amount swaps debit and credit. If it touches the
+   * current account, which the borrower's loans share, `userData64` is the loan's number.
    */
   transfer(code: number, debit: bigint, credit: bigint, amount: bigint): NewTransfer {
     const [debitAccountId, creditAccountId] = amount < 0n ? [credit, debit] : [debit, credit];
@@ -177,18 +192,26 @@ export class Loan {
     };
   }
 
-  /** Books a chain whose first id is the caller's. The result is that of `isWithinLimits`. */
+  /**
+   * Books an atomic chain whose first id is the caller's. Returns true if it is booked, now or
+   * before, and false if it exceeded a limit.
+   */
   async book(what: string, transfers: readonly NewTransfer[]): Promise<boolean> {
     const results = await this.institution.client.createTransfers(chain(transfers));
     return isWithinLimits(what, transfers[0]!.id, results);
   }
 
-  /** All balances are of one moment, since the accounts live in one unit. */
+  /**
+   * Reads the loan's posted balances. They are consistent, because its accounts are in one unit.
+   */
   balances(): Promise<LoanBalances> {
     return this.#read(debitBalance);
   }
 
-  /** Gives the balances less what pending transfers have reserved: so much can be paid or taken. */
+  /**
+   * Reads the loan's balances less what pending transfers have reserved: the amounts that can be
+   * paid or taken.
+   */
   unreserved(): Promise<LoanBalances> {
     return this.#read(unreservedOf);
   }
@@ -209,14 +232,20 @@ export class Loan {
   }
 }
 
-/** Gives the debit balance, less what pending transfers have reserved on the side that is limited. */
+/**
+ * Returns an account's debit balance, moved towards 0 by what pending transfers have reserved on
+ * its limited side.
+ */
 export function unreservedOf(account: Account): bigint {
   return (account.flags & AccountFlag.debitsMustNotExceedCredits) === 0
     ? debitBalance(account) - account.creditsPending
     : debitBalance(account) + account.debitsPending;
 }
 
-/** Gives true if a chain is booked, now or before, and false if it has met a limit. Other refusals throw. */
+/**
+ * Returns true if a chain was booked, now or before, and false if it exceeded an account's limit.
+ * Throws for any other refusal.
+ */
 export function isWithinLimits(
   what: string,
   orderId: bigint,
@@ -233,14 +262,16 @@ export function isWithinLimits(
   throw refused(what, results);
 }
 
-/** Between a deposit's two accounts, these count from the day that they name. */
+/** Codes of transfers between a deposit's two accounts whose `userData32` is their value date. */
 const DATED_CODES: readonly number[] = [
   TransferCode.interest,
   TransferCode.interestTaken,
   TransferCode.depositImported,
 ];
 
-/** `row` is a transfer of the account for the principal, which was booked on `day`. */
+/**
+ * Converts a transfer on a principal account, booked on `day`, into a movement with its value date.
+ */
 export function movementOf(loan: Bearer, row: AccountTransfer, day: Day): Movement {
   const isPosted = (row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
   const amount = row.debitAccountId === loan.account('principal') ? row.amount : -row.amount;
@@ -262,7 +293,10 @@ export function movementOf(loan: Bearer, row: AccountTransfer, day: Day): Moveme
   };
 }
 
-/** Another program may use the same code, so a correction is known by the account that it passes. */
+/**
+ * Whether a transfer belongs to a backdated correction. Another program may use the same code, so
+ * it must also touch the bank's account for corrections.
+ */
 export function isCorrection({ institution }: Bearer, row: AccountTransfer): boolean {
   return (
     (row.code === TransferCode.correction || row.code === TransferCode.backdatedCharge) &&

@@ -3,9 +3,9 @@ import { principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import { Loan } from './loan.ts';
 
-/** Gives all loans of a borrower, by number. */
+/** Reads all loans of a borrower, ascending by number. */
 export async function loansOf(institution: Institution, party: bigint): Promise<Loan[]> {
-  // Another program may have opened the first loan with a number since the diary was read.
+  // Another program may have opened the first numbered loan since the control records were read.
   if (institution.version === 0) await institution.present();
   const [usual, spare] = principalIdsOf(institution, party);
   const numbers = institution.version === 0 ? 0 : LOAN_NUMBER_MAX;

@@ -33,45 +33,67 @@ import {
 } from './version.ts';
 
 export interface Repayment extends Order {
-  /** The amount is paid in from the institution's cash first. Without this it must be on the current account. */
+  /**
+   * True if the amount is first paid in from the institution's cash. Otherwise it must already be
+   * on the current account.
+   */
   readonly paysIn?: boolean;
-  /** What is early lowers all coming instalments, and the loan keeps its whole term. */
+  /**
+   * True to spread a prepayment over all future instalments, so that they shrink and the loan keeps
+   * its full term.
+   */
   readonly lowersInstalment?: boolean;
 }
 
-/** A loan stands so once all closed days are charged. */
+/**
+ * A credit line's state once the interest of all closed days is charged. An order computes its
+ * transfers from it.
+ */
 export interface Basis extends Present {
   readonly owed: LoanBalances;
   readonly credit: Credit;
-  /** The next charge has these parts for closed days: the remainder, and what today's corrections left. */
+  /**
+   * Interest of closed days that is left to the next charge, in fractions of a minor unit: the
+   * rounding remainder, and the effect of today's corrections.
+   */
   readonly unchargedParts: bigint;
 }
 
-/** An order whose transfers depend on what the borrower owes. */
+/**
+ * A credit line's order whose transfers depend on what the borrower owes, such as a repayment,
+ * described for `bookDraft`.
+ */
 export interface Offer {
-  /** Messages call the order so. */
+  /** The order's name in error messages, such as "the repayment". */
   readonly what: string;
+  /** The idempotency record: the chain's first transfer, which has the caller's id. */
   readonly head: NewTransfer;
   readonly note: OrderNote | undefined;
-  /** The order counts from this day, and without it from the one on which it is booked. */
+  /** Value date for the order's transfer note. Defaults to the business day of the booking. */
   readonly day?: Day;
-  /** A loan that is written off takes only such orders. */
+  /** True if the order is also accepted on a loan that is written off. */
   readonly mayFollowWriteOff?: boolean;
-  /** Gives the transfers that follow the head, or the reason why the offer can't be taken. */
+  /** Returns the transfers that follow the order's first transfer (`head`), or a refusal. */
   readonly sequel: (basis: Basis) => Promise<NewTransfer[] | BankError> | NewTransfer[] | BankError;
 }
 
-/** An attempt has read this. */
+/** The read set of one attempt to book an order on a credit line. */
 interface Reading {
   readonly version: Version;
   readonly present: Present;
   readonly recent: Recent;
 }
 
-/** More charges than these are booked before the order, one by one. */
+/**
+ * Maximum number of interest charges in an order's own chain. If more are outstanding, they are
+ * booked first, one by one.
+ */
 const CHAINED_CHARGES_MAX = 12;
 
-/** This transfer begins a chain with the caller's id, and says what the borrower has offered. */
+/**
+ * Returns the idempotency record of a credit line's repayment or correction. It has the caller's
+ * id, stores the amount in `userData128`, and moves it from cash if `paysIn`.
+ */
 export function headOf(loan: Loan, code: number, repayment: Repayment): NewTransfer {
   assertOrder(repayment);
   const { id, amount, paysIn = false } = repayment;
@@ -80,15 +102,19 @@ export function headOf(loan: Loan, code: number, repayment: Repayment): NewTrans
   return numbered(loan, { ...payment, id, userData128: amount });
 }
 
-/** Says which of the borrower's credit lines a head on the current account is for. */
+/**
+ * Returns an order's first transfer with the code for a numbered credit line, or unchanged for line
+ * 0.
+ */
 export function numbered({ number }: Loan, head: NewTransfer): NewTransfer {
   if (number === 0) return head;
   return { ...head, code: head.code + NUMBERED_CODES };
 }
 
 /**
- * Charges the interest of all closed days, and books the offer as one chain. That usually takes four
- * calls: for the version, the diary, the loan's newest rows and the chain. `today` was the open day.
+ * Books an order on a credit line as one atomic chain, after charging the interest of all closed
+ * days. It retries on a conflict, and usually takes 4 requests: for the version, the control
+ * records, the loan's newest transfers and the chain. Also returns the open business day.
  */
 export function bookOffer(loan: Loan, offer: Offer): Promise<BookedOrder & { today: Day }> {
   return untilBooked(offer.what, async (isFirst) => {
@@ -99,7 +125,10 @@ export function bookOffer(loan: Loan, offer: Offer): Promise<BookedOrder & { tod
   });
 }
 
-/** Gives null if others have changed the loan meanwhile. */
+/**
+ * Makes one attempt to book an order on a credit line. Returns `READ_AGAIN` if the loan has changed
+ * since it was read.
+ */
 async function tryOffer(
   loan: Loan,
   offer: Offer,
@@ -135,7 +164,8 @@ async function tryOffer(
     const block = blockOn(what, [...all, markOf(loan, version)], recent.accounts);
     return block ?? withinFunds(loan, owed.current, all);
   };
-  // An order that is refused must leave no charge, for each may be rounded by itself.
+  // Do a dry run first. A refused order must book no interest charge, because an extra charge can
+  // change the rounding.
   const trial = await chainFor(afterCharges(recent.balances, charges));
   if (trial instanceof BankError) return refuse(trial, recent.balances);
   const charging = charges.flatMap((charge) => transfersOfCharge(loan, charge));
@@ -145,7 +175,8 @@ async function tryOffer(
     charges.length <= CHAINED_CHARGES_MAX &&
     blockOn(what, charging, recent.accounts) === null;
   if (isSimple || charges.length === 0) return send(loan, offer, reading, trial, charging);
-  // Booked alone, a charge gets past a runner's charge, ids that are burnt or taken, and an overdrawn account.
+  // Booked separately, a charge copes with a concurrent charge, failed or taken ids, and an
+  // overdrawn account.
   await chargeThrough(recent, today - 1, present);
   const owed = await loan.unreserved();
   const transfers = await chainFor(owed);
@@ -163,7 +194,8 @@ async function send(
   await createMemoAccounts(loan, plain, recent.accounts);
   const valueDay = day ?? businessDay(loan.institution, present.today);
   const transfers = withNote(loan, plain, note, valueDay);
-  // At the head of the chain, somebody else's charge would be taken for the whole chain.
+  // Charges go after the first transfer. If a charge came first and already existed, the whole
+  // chain would seem booked.
   const all = transfers.toSpliced(1, 0, ...charging);
   const results = await sendAsVersion(loan, version, all);
   if (results === READ_AGAIN) return READ_AGAIN;

@@ -25,21 +25,24 @@ import { assertAmount, assertNumber, Loan } from './loan.ts';
 
 export interface NewLoan extends Omit<Pricing, 'instalments' | 'overrides'> {
   readonly party: bigint;
-  /** The borrower may owe this much principal. */
+  /** The credit limit: the most principal that the borrower may owe, in minor units. */
   readonly limit: bigint;
-  /** The borrower's loans have different numbers, up to 999. @default 0 */
+  /** The loan's number, 0 to 999, unique among the borrower's loans. @default 0 */
   readonly number?: number;
 }
 
-/** An instalment loan keeps more than its contract. */
+/**
+ * What opening an instalment loan needs beyond opening a credit line: its agreement, to store and
+ * to compare.
+ */
 export interface Agreed {
-  /** The account for undrawn credit gets this. */
+  /** The packed agreement, stored as user data of the loan's account for undrawn credit. */
   readonly userData: UserData;
-  /** Throws `loan_differs` unless a loan that is there has the same. */
+  /** Throws `loan_differs` unless an existing loan has the same agreement. */
   readonly assertSame: (known: Loan) => Promise<void>;
 }
 
-/** Opens a credit line. A repeated call changes nothing, also on a later day, and completes a call that broke off. */
+/** Opens a credit line. Idempotent, also on a later day: a repeat completes an interrupted call. */
 export async function openLoan(
   institution: Institution,
   { party, limit, product, margin, dueDate, number = 0 }: NewLoan,
@@ -59,7 +62,10 @@ export async function openLoan(
   return openContract(institution, present, asked);
 }
 
-/** The loan counts from the date on the clock, also while earlier ones are not closed. */
+/**
+ * Returns the product's terms for a loan or deposit opened now, or throws `product_unknown`. It
+ * uses the clock's date, even if earlier days are not closed.
+ */
 export function termsToOpenWith(
   institution: Institution,
   present: Present,
@@ -82,6 +88,7 @@ export function termsToOpenWith(
   );
 }
 
+/** Creates a loan's accounts and grants its limit, for both kinds of loans. Idempotent. */
 export async function openContract(
   institution: Institution,
   { today }: Present,
@@ -91,6 +98,7 @@ export async function openContract(
   assertValid(asked);
   const { party, limit, number, ...pricing } = asked;
   assertOpen('borrower', await findCurrent(institution, party));
+  // Stored ids derive from the name "the guard", so it must never change.
   if (number > 0) await allowNumberedLoans(institution);
   else if (needsGuard(asked))
     await institution.controlRecords.enter(0, 'the guard', [guardEntry(today)]);
@@ -103,7 +111,8 @@ export async function openContract(
   }
   const create = number === 0 ? createAccounts : createNumbered;
   const loan = known ?? (await create(institution, party, contract, agreed));
-  // A closing may have begun before the accounts were there.
+  // Check again, because closing the current account may have begun before the loan's accounts
+  // existed.
   assertOpen('borrower', await findCurrent(institution, party));
   const { once, granting } = grantOf(loan, limit);
   const booked = await bookOnce(institution, once, granting);
@@ -111,7 +120,7 @@ export async function openContract(
   return { loan, isNew: booked === 'created' };
 }
 
-/** A loan's accounts are created as one chain. */
+/** Returns a loan's accounts, including the current account, to be created as one atomic chain. */
 export function accountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
   const { institution } = loan;
   const names = ['principal', 'current', 'interestDue', 'feesDue', 'undrawn'] as const;
@@ -125,7 +134,10 @@ export function accountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
   }));
 }
 
-/** Gives the transfer that grants the limit, and what its id is derived from. */
+/**
+ * Returns the transfer that grants a loan's initial limit, and what its id derives from. Stored ids
+ * depend on the name, so never change it.
+ */
 export function grantOf(loan: Loan, limit: bigint) {
   const granting = loan.transfer(
     TransferCode.limit,
@@ -149,7 +161,10 @@ function assertValid({ party, limit, margin, number }: Required<NewLoan>): void 
     throw new BankError('bad_input', 'margin: must be -1000% to 1000%');
 }
 
-/** Gives the loan as the books have it, which may be from an earlier day. */
+/**
+ * Creates the accounts of a borrower's credit line 0, under fallback ids if the usual ones are
+ * taken. Returns the loan as stored, which an earlier call may have opened.
+ */
 async function createAccounts(
   institution: Institution,
   party: bigint,
@@ -162,7 +177,7 @@ async function createAccounts(
       return loan;
     const known = await findSame(institution, party, contract);
     if (known !== null) return known;
-    // The customer may have a current account already.
+    // The customer may already have a current account.
     const currentId = loan.account('current');
     if ((await findCurrent(institution, party))?.id !== currentId) continue;
     if (await createUnlessTaken(institution.client, what, ownAccountsOf(loan), { isSpare }))
@@ -188,7 +203,8 @@ async function createNumbered(
   await createUnlessTaken(institution.client, "the borrower's accounts", accounts, {
     isSpare: true,
   });
-  // A chain that exists tells only of its first account, and the agreement is on another.
+  // Read it back: `exists` for a chain verifies only its first account, and the agreement is on
+  // another.
   return (await findSame(institution, party, asked, agreed)) ?? idsTaken(party);
 }
 
@@ -196,7 +212,10 @@ export function ownAccountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
   return accountsOf(loan, agreed).filter(({ code }) => code !== BorrowerCode.current);
 }
 
-/** Throws `loan_differs` if the borrower has another loan under this number. */
+/**
+ * Returns the borrower's existing loan with the requested number, or null. Throws `loan_differs` if
+ * it has other terms.
+ */
 async function findSame(
   institution: Institution,
   party: bigint,

@@ -4,20 +4,26 @@ import { BankError } from '../basics/error.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import type { Loan } from './loan.ts';
 
-/** Gives the business day in which the order with this id was booked. */
+/**
+ * Returns the business day on which the loan's order with this id was booked. Throws `bad_input` if
+ * there is none.
+ */
 export async function dayOfOrder(loan: Loan, id: bigint): Promise<Day> {
   const first = (await findOrder(loan, id)) ?? (await searchOrder(loan, id));
   if (first !== undefined) return dayOfBooking(loan.institution, loan.unit, first.timestamp);
   throw new BankError('bad_input', `id: the loan has no order ${formatId(id)}`);
 }
 
-/** Gives the business day in which the loan's accounts were created. */
+/** Returns the business day on which the loan's accounts were created. */
 export async function dayOfOpening(loan: Loan): Promise<Day> {
   const [principal] = await loan.institution.client.lookupAccounts([loan.account('principal')]);
   return dayOfBooking(loan.institution, loan.unit, principal!.timestamp);
 }
 
-/** Finds the transfer with which an order of this loan begins. It is quick for a new id. */
+/**
+ * Finds the first transfer of the loan's order by looking up its id, which is fast for a recent
+ * one.
+ */
 async function findOrder(loan: Loan, id: bigint): Promise<Transfer | undefined> {
   const [found] = await loan.institution.client.lookupTransfers([id]);
   if (found === undefined) return undefined;
@@ -25,7 +31,10 @@ async function findOrder(loan: Loan, id: bigint): Promise<Transfer | undefined> 
   return accountsOf(loan).some((one) => sides.includes(one)) ? found : searchOrder(loan, id);
 }
 
-/** Somebody in another unit may have used the same id, and a look-up gives only one of them. */
+/**
+ * Scans the loan's statements for an id. Another unit may have a transfer with the same id, and a
+ * lookup returns only one.
+ */
 async function searchOrder(loan: Loan, id: bigint): Promise<Transfer | undefined> {
   for (const account of accountsOf(loan))
     for await (const row of loan.institution.client.statement(account, { reversed: true }))
@@ -33,7 +42,7 @@ async function searchOrder(loan: Loan, id: bigint): Promise<Transfer | undefined
   return undefined;
 }
 
-/** Every order begins on one of these. */
+/** Returns the loan's accounts on which the first transfer of an order can be booked. */
 function accountsOf(loan: Loan): bigint[] {
   return [loan.account('undrawn'), loan.account('current'), loan.account('feesDue')];
 }

@@ -14,27 +14,31 @@ import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { assertAmount, type Loan } from './loan.ts';
 
-// An order is one chain in the loan's unit. Its first transfer, the head, has the caller's id and
-// follows from the request alone. So the ledger books an order once, and a retry can be compared.
+// A loan order is one atomic chain in the loan's unit. Its first transfer (`head`) is the
+// idempotency record: it has the caller's id, and depends only on the request. So the ledger books
+// an order once, and a retry can be compared with it.
 
-/** The bank sets the value day. */
+/** The transfer note (remittance data) of a loan order. The bank sets its value day. */
 export type OrderNote = Omit<Note, 'valueDay' | 'erased' | 'archived'>;
 
-/** The id is chosen before the first try and kept for every retry: what has it is booked once. */
+/**
+ * A command on a loan, with its amount in minor units. Choose `id` before the first attempt and
+ * reuse it for retries: it is booked only once.
+ */
 export interface Order {
   readonly id: bigint;
   readonly amount: bigint;
   /**
-   * Each transfer of the order that moves money on the current account gets it, or else the first.
-   * `eraseNotes` with the order's id erases all these copies.
+   * Transfer note for each transfer of the order that moves money on the current account, or else
+   * for its first transfer. `eraseNotes` with the order's id erases all of these notes.
    */
   readonly note?: OrderNote | undefined;
 }
 
 export interface Receipt {
-  /** False if an earlier try has booked the order. The other fields are then those of that try. */
+  /** False if an earlier attempt booked the order. The other fields then describe that booking. */
   readonly isNew: boolean;
-  /** The order counts for this business day. */
+  /** The business day for which the order counts. */
   readonly day: Day;
 }
 
@@ -43,14 +47,20 @@ export type AmountReceipt = Receipt & { readonly amount: bigint };
 
 export interface BookedOrder {
   readonly isNew: boolean;
-  /** The head was booked at this time. */
+  /** Ledger timestamp of the order's first transfer. */
   readonly timestamp: bigint;
-  /** These include the order's transfers on the current account. */
+  /**
+   * The order's transfers. For an order that was booked earlier, at least those on the current
+   * account.
+   */
   readonly transfers: readonly NewTransfer[];
 }
 
 const ID_MAX = 2n ** 128n - 2n;
-/** No order has more rows on one account, with the refunds of the charges in its chain. */
+/**
+ * Upper bound on one order's transfers on one account, including refunds of interest charges in its
+ * chain.
+ */
 const ORDER_ROWS_MAX = 32;
 const HEAD_FIELDS = [
   'debitAccountId',
@@ -62,7 +72,10 @@ const HEAD_FIELDS = [
   'userData32',
 ] as const;
 
-/** Most orders that move no money at first begin with this transfer of 0, which the version's mark follows. */
+/**
+ * Returns a transfer of 0 on the loan's account for undrawn credit that only stores data. Most
+ * orders begin with one as their idempotency record.
+ */
 export function recordOf(loan: Loan, code: number, id: bigint, userData128: bigint): NewTransfer {
   const granted = loan.institution.own('granted');
   return { ...loan.transfer(code, granted, loan.account('undrawn'), 0n), id, userData128 };
@@ -87,12 +100,15 @@ export function assertNote(note: Note | undefined): void {
   throw new BankError('bad_input', `note${problem.field && `.${problem.field}`}: ${problem.text}`);
 }
 
-/** An empty note is the same as none. */
+/** Whether a transfer note has any content. An empty note counts as none. */
 export function hasContent(note: OrderNote | undefined): note is OrderNote {
   return contentOf(note).some((part) => part !== '');
 }
 
-/** Puts the note where the customer sees the order. The first transfer must be the head. */
+/**
+ * Attaches an order's note to its transfers that move money on the current account, or else to the
+ * first, which must have the order's id.
+ */
 export function withNote(
   loan: Loan,
   transfers: readonly NewTransfer[],
@@ -113,8 +129,9 @@ export function withNote(
 }
 
 /**
- * Asks the loan's unit whether it knows the head's id, where a look-up would need all units. The
- * ledger checks the id first, and then refuses a timeout on a plain transfer without using the id up.
+ * Whether the id of an order's first transfer is already taken. It asks only the loan's unit,
+ * whereas a lookup needs all units. The probe is a transfer with an invalid timeout: the ledger
+ * checks the id first, then refuses it without using up the id.
  */
 export async function isIdBooked(loan: Loan, head: NewTransfer): Promise<boolean> {
   return isTaken(await statusOfId(loan, head));
@@ -124,14 +141,18 @@ async function statusOfId({ institution }: Loan, head: NewTransfer): Promise<str
   return (await institution.client.transfer({ ...head, timeout: 1 })).status;
 }
 
-/** The ledger can't tell whether an id that is too old was booked, but the loan's rows can. */
+/**
+ * Whether a transfer's status means that its id may be booked already. For `id_too_old`, only the
+ * loan's statement can show whether it is.
+ */
 export function isTaken(status: string): boolean {
   return status.startsWith('exists') || status === 'id_too_old';
 }
 
 /**
- * Reads what an earlier try has booked under the head's id, and throws `id_used` if that was another
- * order or had another note. The value days may differ, since a retry may come after midnight.
+ * Reads what an earlier attempt booked under the order's id. Throws `id_used` if that was another
+ * order, or had another note. The notes' value days may differ, because a retry may come after
+ * midnight.
  */
 export async function bookedBefore(
   loan: Loan,

@@ -9,22 +9,28 @@ import { type Loan, type LoanBalances, unreservedOf } from './loan.ts';
 import { principalOf, principalsSince, type Uncharged } from './uncharged.ts';
 import type { Version } from './version.ts';
 
-/** A loan's balances and newest rows tell this. */
+/** A loan's state as read from its balances and newest transfers. */
 export interface Recent extends Uncharged {
   readonly accounts: readonly Account[];
-  /** What pending transfers have reserved is left out. */
+  /** The loan's balances, less what pending transfers have reserved. */
   readonly balances: LoanBalances;
   readonly credit: Credit;
-  /** These are the newest rows of the current account. */
+  /** The newest transfers of the borrower's current account, newest first. */
   readonly rows: readonly AccountTransfer[];
 }
 
-/** So many rows of each account reach back to the last charge, even with a draw on every day. */
+/**
+ * Transfers read of each account. Enough to reach back to the last monthly charge, even with a draw
+ * on every day.
+ */
 const RECENT_ROWS = 40;
 const NAMES = ['current', 'feesDue', 'interestDue', 'principal'] as const;
 const LATER_NAMES = ['overLimit', 'overdue', 'writtenOff'] as const;
 
-/** Takes one call, unless an account has more than `RECENT_ROWS` rows since the last charge. */
+/**
+ * Reads a loan's balances and uncharged interest. Takes one request, unless an account has over
+ * `RECENT_ROWS` transfers since the last charge.
+ */
 export async function readRecent(loan: Loan, { undrawn }: Version, today: Day): Promise<Recent> {
   const own = loan.contract.instalments ? (['suspense', 'ownTerms'] as const) : [];
   const ids = [...NAMES, ...LATER_NAMES, ...own].map((name) => loan.account(name));
@@ -59,7 +65,8 @@ export async function readRecent(loan: Loan, { undrawn }: Version, today: Day): 
 }
 
 async function chargedFrom(loan: Loan, page: AccountTransfers): Promise<Charged> {
-  // A charge that comes after the page is not in its balance either.
+  // Ignore charges booked after the page was read, because its balance does not include them
+  // either.
   const to = page.transfers[0]?.bookedTimestamp ?? 1n;
   return chargedIn(loan, page) ?? (await chargedSoFar([loan], to))[0]!;
 }

@@ -13,11 +13,14 @@ import type { Receipt } from './order.ts';
 
 export interface Repaid {
   readonly paid: Record<Debt, bigint>;
-  /** This went to the claim of a loan that is written off. */
+  /** Amount that went to the debt of a written-off loan, as a recovery. */
   readonly recovered: bigint;
 }
 
-/** Charges the interest of all closed days, and then pays the debts in the order of the product's terms. */
+/**
+ * Books a repayment on a credit line. It charges the interest of all closed days, then pays the
+ * debts in the order of the product's terms.
+ */
 export async function repayLine(loan: Loan, repayment: Repayment): Promise<Receipt & Repaid> {
   const { isNew, timestamp, transfers, today } = await bookOffer(loan, {
     what: 'the repayment',
@@ -33,6 +36,7 @@ export async function repayLine(loan: Loan, repayment: Repayment): Promise<Recei
   return { isNew, day, ...repaidBy(loan, transfers) };
 }
 
+/** Returns a repayment's allocation to the debts, as its transfers show it. */
 export function repaidBy(loan: Loan, transfers: readonly NewTransfer[]): Repaid {
   const amountOf = (code: number, account: bigint) =>
     transfers.find((one) => one.code === code && one.creditAccountId === account)?.amount ?? 0n;
@@ -52,8 +56,8 @@ function paymentsOf(
   const { product } = loan.contract;
   const order = termsOn(terms, product, today)?.repayment ?? DEBTS;
   const rounding = roundingOn(terms, product, today);
-  // Today's corrections may have made some of the charged interest undue, which only a later charge
-  // takes off. A repayment that paid it would leave as much more principal to cost interest.
+  // Today's corrections may have made some charged interest undue, which only a later charge
+  // refunds. Paying it would leave that much more principal to accrue interest.
   const undue = unchargedParts < 0n ? -rounded(unchargedParts, rounding).amount : 0n;
   const open = { ...owed, interest: max(0n, owed.interest - undue) };
   const paid = allocate(amount, open, order);

@@ -1,5 +1,6 @@
-// A credit line's share of a backdated rate is the difference in interest on its principal as it stood
-// on each day. The totals of closed days stay, so the difference goes straight to the income.
+// Applies backdated rates to a credit line, by charging or refunding the difference in interest on
+// each day's principal. The interest totals of closed days stay as they are, so the difference goes
+// straight to income.
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { bookOnce } from '../basics/derived-id.ts';
@@ -11,7 +12,10 @@ import { fundedRefund } from './funds.ts';
 import type { Loan } from './loan.ts';
 import { principalsSince } from './uncharged.ts';
 
-/** Books each backdated rate of the line's product once. Gives true if this call has booked one. */
+/**
+ * Applies each backdated rate of a credit line's product, exactly once. Returns whether this call
+ * booked any.
+ */
 export async function repriceLine(loan: Loan, present: Present): Promise<boolean> {
   const { terms, backdated, today } = present;
   const { product, firstDay } = loan.contract;
@@ -26,6 +30,7 @@ export async function repriceLine(loan: Loan, present: Present): Promise<boolean
     const [first, ...refund] = transfersOfRepricing(loan, was!, is!, principal!, present);
     const others = await fundedRefund(loan, refund);
     const account = loan.account('interestDue');
+    // Stored ids derive from this name, so it must never change.
     const once = {
       day: rate.from,
       name: `the backdated rate ${i + 1} of account ${account}`,
@@ -37,8 +42,9 @@ export async function repriceLine(loan: Loan, present: Present): Promise<boolean
 }
 
 /**
- * The first transfer has the difference in `userData128`, in two's complement. What was charged too
- * much goes to the current account, and pays the interest that is due.
+ * Returns the transfers for the difference in interest between the terms `was` and `is`. The first
+ * stores it in `userData128`, in two's complement. Overcharged interest is credited to the current
+ * account, and pays any due interest.
  */
 export function transfersOfRepricing(
   loan: Loan,

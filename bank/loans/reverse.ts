@@ -21,11 +21,15 @@ import { repriceLine } from './reprice.ts';
 
 export interface Reversal {
   readonly id: bigint;
-  /** This is the id of the repayment, which may be a backdated one. */
+  /** Id of the repayment to reverse, which may be a backdated one. */
   readonly repaymentId: bigint;
   readonly note?: OrderNote | undefined;
 }
 
+/**
+ * Reverses a credit line's repayment, by replaying the line with and without it and booking the
+ * difference.
+ */
 export async function reverseOnLine(
   loan: Loan,
   { id, repaymentId, note }: Reversal,
@@ -37,7 +41,7 @@ export async function reverseOnLine(
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const record = loan.transfer(TransferCode.reversal, cash, current, 0n);
   const head = numbered(loan, { ...record, id, userData128: repaymentId });
-  // A backdated rate that came to the line afterwards would count this order a second time.
+  // Apply backdated rates first. Applied afterwards, they would count this order a second time.
   await repriceLine(loan, await loan.institution.present());
   const sequel = async (basis: Basis) => {
     const events = await creditLineEventsOf(loan, basis.today);
@@ -65,7 +69,7 @@ async function findRepayment(
 ): Promise<CreditLineEvent & { paidIn: bigint; timestamp: bigint }> {
   const { institution, unit } = loan;
   const isMeant = (row: { readonly id: bigint }) => row.id === id;
-  // Rows with other codes may be archived.
+  // Filter by code, because transfers with other codes may be archived.
   for (const code of [TransferCode.repayment, TransferCode.backdatedRepayment]) {
     const query = { reversed: true, side: 'credits', code: code + offsetOf(loan) } as const;
     const row = await findRow(institution.client, loan.account('current'), query, isMeant);

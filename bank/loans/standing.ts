@@ -11,25 +11,28 @@ import { unchargedOf } from './uncharged.ts';
 
 export interface LineStanding extends LoanBalances {
   readonly limit: bigint;
-  /** This much is drawn beyond the limit, after a lower limit or a reversal. */
+  /** Principal drawn beyond the limit, after the limit was lowered or a repayment reversed. */
   readonly overLimit: bigint;
-  /** This much of a loan that is written off is not recovered. Other loans have null. */
+  /** Unrecovered amount of a written-off loan, or null if the loan is not written off. */
   readonly claim: bigint | null;
   readonly today: Day;
   readonly terms: Terms | undefined;
   readonly chargedThrough: Day;
   /**
-   * The closed days since have cost about this much, with what today's corrections have changed. It
-   * is below 0 if the borrower is to be credited.
+   * Approximate interest of the closed days after `chargedThrough`, including the effect of today's
+   * corrections. Negative if the borrower is to be credited.
    */
   readonly uncharged: bigint;
-  /** Principal, fees and interest together, whether it is charged or not. */
+  /** Total debt: principal, fees and interest, including interest that is not charged yet. */
   readonly owed: bigint;
 }
 
 const DAYS_AHEAD_MAX = 3_660;
 
-/** This amount ends a credit line on a day from the open one on, if nothing is booked until then. */
+/**
+ * Returns the amount that repays a credit line in full on `day`, today or later, if nothing is
+ * booked until then.
+ */
 export async function payOffOfLine(loan: Loan, day: Day): Promise<bigint> {
   const { terms, today } = await loan.institution.present();
   if (day < today || day > today + DAYS_AHEAD_MAX)
@@ -40,7 +43,8 @@ export async function payOffOfLine(loan: Loan, day: Day): Promise<bigint> {
   if (day === today) return (await standingOfLine(loan)).owed;
   const [balances, [read]] = await Promise.all([loan.balances(), unchargedOf([loan], today)]);
   const charges = chargesDue(read!, day - 1, terms);
-  // What a due day credits beyond the interest goes to the current account, and lowers no debt.
+  // Negative interest that a due day credits beyond the due interest goes to the current account,
+  // and lowers no debt.
   const running = dueDatesOn(day).includes(loan.contract.dueDate) ? 0n : charges.pop()!.amount;
   const interest = debitBalance(read!.interestDue);
   const owed = afterCharges({ ...balances, interest }, charges);

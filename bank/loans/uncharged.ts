@@ -5,35 +5,44 @@ import type { Movement, Principal } from '../interest/accrual.ts';
 import { type Bearer, type Charged, chargedSoFar } from './charged.ts';
 import { type Loan, movementOf } from './loan.ts';
 
-/** A loan's next charges follow from this. */
+/** The data from which a loan's next interest charges are computed. */
 export interface Uncharged {
   readonly loan: Loan;
   readonly charged: Charged;
-  /** This goes back at least to the first day that is not charged, or for instalments to its end. */
+  /**
+   * The principal's movements since at least the start of the first uncharged day, or for an
+   * instalment loan since that day's end.
+   */
   readonly principal: Principal;
   readonly interestDue: Account;
 }
 
-/** One call takes no more accounts. */
+/**
+ * Maximum number of loans read together, which is the most accounts that one statement request
+ * takes.
+ */
 export const BATCH_LOANS = 256;
 
-/** Gives the principal as it was read. */
+/** Returns the principal's balance after all of its movements. */
 export function balanceOf({ opening, movements }: Principal): bigint {
   return movements.reduce((sum, { amount }) => sum + amount, opening);
 }
 
-/** Loans are read together in these batches. */
+/** Splits loans or deposits into batches that one request can read. */
 export function inBatches<Item extends Bearer>(loans: readonly Item[]): Item[][] {
   return Array.from({ length: Math.ceil(loans.length / BATCH_LOANS) }, (_, i) =>
     loans.slice(i * BATCH_LOANS, (i + 1) * BATCH_LOANS),
   );
 }
 
-/** The loans must be of one unit. */
+/**
+ * Reads how far each loan's interest is charged, and its principal since then. The loans must be in
+ * one unit.
+ */
 export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<Uncharged[]> {
   const charges = await chargedSoFar(loans);
-  // A day costs interest on the principal at its end, and only a correction needs more than that. An
-  // instalment loan has none, so the row of its last collection is not read.
+  // A day accrues interest on its closing principal, and only corrections need that day's
+  // movements. An instalment loan has none, so the transfer of its last collection is not read.
   const firsts = charges.map(
     ({ through }, i) => through + (loans[i]!.contract.instalments ? 2 : 1),
   );
@@ -47,8 +56,9 @@ export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<U
 }
 
 /**
- * Reads how the principals of one unit's loans went, from the start of the earliest of these days on.
- * What is not before `today` lies in it.
+ * Reads the movements of each loan's principal since the start of the earliest day in `firsts`, or
+ * of `today` if that is earlier. Movements after the last closed day count for `today`. The loans
+ * must be in one unit.
  */
 export async function principalsSince(
   loans: readonly Bearer[],
@@ -58,7 +68,8 @@ export async function principalsSince(
   const { institution, unit } = loans[0]!;
   const { client } = institution;
   const first = Math.min(...firsts, today);
-  // The newest come first, so that all pages together lead to the balance that the first one has.
+  // Read newest first, so that the pages are consistent with the balance that the first page
+  // reports.
   const query = { from: (await institution.startOf(first, unit)) + 1n, reversed: true };
   const ids = loans.map((loan) => loan.account('principal'));
   const pages = await client.statementPages(ids, query);
@@ -76,7 +87,10 @@ export async function principalsSince(
   return principals;
 }
 
-/** `rows` are all that the account has had since the start of `first`, the newest first. */
+/**
+ * Builds a principal's history from `rows`: all transfers of its `account` since the start of day
+ * `first`, newest first.
+ */
 export async function principalOf(
   loan: Bearer,
   account: Account,

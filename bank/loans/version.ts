@@ -4,30 +4,42 @@ import { derivedId, isDerivedFrom, type Once, sendOnce } from '../basics/derived
 import { BusyError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
-// Optimistic concurrency: each order books the loan's next version. Repayments, corrections, reversals
-// and changes of the limit are worked out from what they have read, and each changes what the others
-// must book. So a chain has a transfer of 0 whose id follows from the version's number, and of two that
-// have read the same state the ledger books only the first.
+// Optimistic concurrency for loans. Most orders compute their transfers from what they have read,
+// so a concurrent order would make them wrong. Each such chain therefore contains a version record:
+// a transfer of 0 whose id derives from the loan's next version number. Of two chains that read the
+// same state, the ledger books only the first.
 
-/** A chain is made anew this often if others change the loan between its read and its booking. */
+/**
+ * Maximum attempts to book an order while others keep changing the loan between its reads and its
+ * booking.
+ */
 const TRIES_MAX = 64;
 
-/** The result of an attempt that must be repeated from its reads, because they are out of date. */
+/**
+ * Result of an attempt to book whose reads turned out to be out of date. `untilBooked` then makes
+ * another attempt.
+ */
 export const READ_AGAIN = null;
 
+/** The version number that a loan's next order must claim, for optimistic concurrency. */
 export interface Version {
   readonly number: number;
-  /** The versions are booked on this account. */
+  /**
+   * The loan's account for undrawn credit, as it was read. The version records are booked on it.
+   */
   readonly undrawn: Account;
 }
 
-/** Gives the loan's next version. It must be read before all that the order rests on. */
+/**
+ * Reads the version number that the loan's next order must claim. Read it before all other state
+ * that the order depends on.
+ */
 export async function nextVersion(loan: Loan): Promise<Version> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const { client } = loan.institution;
   const account = loan.account('undrawn');
   for (let page = await client.accountTransfers(account, query); ; ) {
-    // Another program may use the same code.
+    // Another program may use the same code, so check the derived id too.
     const last = page.transfers.find(({ id }) => isDerivedFrom(id, loan.openedOn));
     if (last !== undefined || page.nextPageToken === null)
       return { number: (last?.userData32 ?? -1) + 1, undrawn: page.account };
@@ -35,12 +47,18 @@ export async function nextVersion(loan: Loan): Promise<Version> {
   }
 }
 
+/**
+ * Returns the version record: the transfer of 0 by which a chain claims the loan's next version.
+ */
 export function markOf(loan: Loan, { number, undrawn }: Version): NewTransfer {
   const mark = loan.transfer(TransferCode.turn, loan.institution.own('granted'), undrawn.id, 0n);
   return { ...mark, userData32: number };
 }
 
-/** Sends a chain with the version's mark after its head. Gives null if another order has booked that version. */
+/**
+ * Sends an order's chain with the version record as its second transfer. Returns the other
+ * transfers' results, or `READ_AGAIN` if another order claimed that version first.
+ */
 export async function sendAsVersion(
   loan: Loan,
   version: Version,
@@ -51,7 +69,10 @@ export async function sendAsVersion(
   return results[1]!.status.startsWith('exists') ? READ_AGAIN : results.toSpliced(1, 1);
 }
 
-/** Sends a chain whose member `at` is the version's mark. */
+/**
+ * Sends a chain whose transfer at index `at` is the loan's version record, and gives that record
+ * its derived id.
+ */
 export function sendMark(
   loan: Loan,
   version: Version,
@@ -61,18 +82,27 @@ export function sendMark(
   return sendOnce(loan.institution, onceOf(loan, version), transfers, at);
 }
 
-/** The mark has this id, unless that is burnt or another's. */
+/**
+ * Returns the id that the loan's version record gets, unless that id has failed before or another
+ * program has taken it.
+ */
 export function firstIdOfVersion(loan: Loan, version: Version): bigint {
   const { day, name } = onceOf(loan, version);
   return derivedId(day, name, 0);
 }
 
-/** Stored ids derive from this name, so it must never change. */
+/**
+ * Returns what a version record's id derives from. Stored ids depend on the name, so never change
+ * it.
+ */
 function onceOf(loan: Loan, { number, undrawn: { id: account } }: Version): Once {
   return { day: loan.openedOn, name: `turn ${number} of account ${account}`, account };
 }
 
-/** Repeats an attempt for as long as it gives null, which says that others have changed the loan. */
+/**
+ * Repeats `attempt` while it returns `READ_AGAIN` (null) after a conflict. Throws `BusyError`,
+ * naming `what`, after 64 attempts.
+ */
 export async function untilBooked<Result>(
   what: string,
   attempt: (isFirst: boolean) => Promise<Result | typeof READ_AGAIN>,

@@ -13,21 +13,24 @@ import { type OrderNote, recordOf } from './order.ts';
 
 export interface Waiver {
   readonly id: bigint;
-  /** Late fees and penalty interest are among the fees. */
+  /** The debt to waive. Late fees and penalty interest count as fees. */
   readonly debt: 'fees' | 'interest';
-  /** Give this or `all`. With neither, all is waived too, but that form is deprecated. */
+  /**
+   * Amount in minor units. Give either it or `all`. A waiver with neither also waives all, but that
+   * form is deprecated.
+   */
   readonly amount?: bigint | undefined;
   readonly all?: boolean | undefined;
-  /** Only the fee of this name in an instalment loan's schedule is meant. */
+  /** Limits the order to the fee with this name, as an instalment loan's schedule lists it. */
   readonly fee?: string | undefined;
-  /** Its text is the reason, and must be given. */
+  /** Transfer note whose text is the reason for the order. The text is required. */
   readonly note: OrderNote;
 }
 
-/** It needs an `amount`, or `all`. */
+/** A loan order that refunds paid fees to the current account. It needs `amount` or `all`. */
 export type FeeRefund = Omit<Waiver, 'debt'>;
 
-/** What is waived lowers the income that it was. */
+/** The income account that waiving each debt reduces. */
 export const INCOME_OF_DEBT = { fees: 'feeIncome', interest: 'interestIncome' } as const;
 
 export function headOfWaiver(loan: Loan, { id, debt, amount = 0n, fee }: Waiver): NewTransfer {
@@ -35,20 +38,29 @@ export function headOfWaiver(loan: Loan, { id, debt, amount = 0n, fee }: Waiver)
   return { ...head, userData32: DEBTS.indexOf(debt), userData64: BigInt(crc32(fee ?? '')) };
 }
 
-/** The head has the note too, since reasons are read from there. */
+/**
+ * Returns the idempotency record (first transfer) of a fee refund. It carries the note too, because
+ * reasons are read from it.
+ */
 export function headOfRefund(loan: Loan, refund: FeeRefund): NewTransfer {
   const head = headOfWaiver(loan, { ...refund, debt: 'fees' });
   return { ...head, code: TransferCode.feeRefund, note: refund.note };
 }
 
-/** The fee is owed again, and waived. */
+/**
+ * Returns a fee refund's transfers: the money goes back to the current account, and the fee, now
+ * owed again, is waived.
+ */
 export function refundTransfers(loan: Loan, amount: bigint): NewTransfer[] {
   const [fees, current] = [loan.account('feesDue'), loan.account('current')];
   const refunded = loan.transfer(TransferCode.feeRefunded, fees, current, amount);
   return [refunded, waivedTransfer(loan, 'fees', amount)];
 }
 
-/** Gives the amount to refund, if so much of the fees is paid and not refunded. */
+/**
+ * Returns the amount to refund, or `more_than_paid`. `paid` is how much of the fees is paid and not
+ * yet refunded.
+ */
 export function amountToRefund(
   loan: Loan,
   { amount }: FeeRefund,
@@ -66,7 +78,7 @@ export function waivedTransfer(loan: Loan, debt: Waiver['debt'], amount: bigint)
   return loan.transfer(TransferCode.waived, income, loan.account(ACCOUNT_OF_DEBT[debt]), amount);
 }
 
-/** Gives the amount to waive, if so much is owed of the debt. */
+/** Returns the amount to waive, or a refusal if it exceeds `owed` or nothing is owed. */
 export function amountToWaive(
   loan: Loan,
   { debt, amount }: Waiver,
@@ -84,7 +96,7 @@ export function amountToWaive(
   );
 }
 
-/** Charges the interest of all closed days first. */
+/** Waives fees or interest on a credit line, after charging the interest of all closed days. */
 export async function waiveOnLine(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
   const { institution } = loan;
   const { id, debt, note } = waiver;
@@ -102,7 +114,10 @@ export async function waiveOnLine(loan: Loan, waiver: Waiver): Promise<AmountRec
   });
 }
 
-/** A credit line has no late charges, so none of its fees ever goes away, and they need no names. */
+/**
+ * Refunds paid fees of a credit line. It has no late charges that a correction could remove, so its
+ * fees are one sum without names.
+ */
 export function refundOnLine(loan: Loan, refund: FeeRefund): Promise<AmountReceipt> {
   const { institution } = loan;
   const sequel = async () => {
@@ -122,7 +137,7 @@ export function refundOnLine(loan: Loan, refund: FeeRefund): Promise<AmountRecei
   return bookRelief(loan, 'fees', { what: 'the refund', head, note: refund.note, sequel });
 }
 
-/** Books an offer, and reads how much of the debt it has given up. */
+/** Books a waiver or refund on a credit line, and reads back the amount that it has waived. */
 async function bookRelief(loan: Loan, debt: Waiver['debt'], offer: Offer): Promise<AmountReceipt> {
   const { institution } = loan;
   const { isNew, timestamp, today } = await bookOffer(loan, offer);

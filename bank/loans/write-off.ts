@@ -27,8 +27,9 @@ export function headOfWriteOff(loan: Loan, id: bigint): NewTransfer {
 }
 
 /**
- * Charges the interest of all closed days, takes all debts to the losses, and leaves no credit. A fee
- * of release 0.4.0 books no version, so it may come later. A further write-off adds it to the claim.
+ * Writes off a credit line: charges the interest of all closed days, moves all debts to losses, and
+ * cancels the available credit. A fee booked by release 0.4.0 claims no version and can arrive
+ * afterwards. A further write-off adds it to the written-off debt.
  */
 export async function writeOffLine(
   loan: Loan,
@@ -54,7 +55,10 @@ export async function writeOffLine(
   return { isNew, timestamp, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }
 
-/** The debts and the limit come back, and the interest of the days in between is charged. */
+/**
+ * Undoes a credit line's write-off: restores its debts and limit, and charges the interest of the
+ * days in between.
+ */
 export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
   const { institution } = loan;
   const sequel = async ({ credit, today, terms, unchargedParts }: Basis) => {
@@ -97,7 +101,7 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
   return { isNew, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }
 
-/** Gives what stands written off of a debt, and the time of the last such transfer. */
+/** Reads the net amount written off of one debt, and the timestamp of its last write-off. */
 async function lossOf(
   loan: Loan,
   debt: Debt,

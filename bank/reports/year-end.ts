@@ -13,7 +13,8 @@ import { isInterestBooked } from '../days/totals.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import { createCoded, needVersion2 } from '../institution/version.ts';
+import { createCoded } from '../institution/own-accounts.ts';
+import { needVersion2 } from '../institution/version.ts';
 import { untilBooked } from '../loans/version.ts';
 import { type Balances, balancesAfter, combined } from './balances.ts';
 

@@ -3,43 +3,61 @@ import { BankError } from '../basics/error.ts';
 import { dueDay, STEPS, type Timing } from '../interest/periods.ts';
 import type { LateRules, Terms } from '../interest/terms.ts';
 
-/** Loans keep the place in this list. */
+/**
+ * The amortization methods: annuity and linear. A loan stores its method's index, so never reorder
+ * them.
+ */
 export const METHODS = ['equal-instalments', 'equal-principal'] as const;
 
 export const INSTALMENTS_MAX = 600;
 export const SIZED_OVER_MAX = 1_200;
 export const EVERY_MAX = { months: 600, days: 3_660 } as const;
+/** The latest possible due day, 9999-12-31. */
 export const LAST_DAY: Day = 2_932_896;
 
-/** No instalment is due later than this after the day from which it has interest. */
+/**
+ * Maximum number of days (about 50 years) from the start of an instalment's interest to its due
+ * day.
+ */
 export const WAIT_DAYS_MAX = 18_300;
 
-/** Says how a loan is paid back. */
+/** The repayment plan of an instalment loan: its due days, method and balloon. */
 export interface Schedule extends Timing {
   readonly method: (typeof METHODS)[number];
-  /** So many of the first instalments have no principal. */
+  /** Number of instalments at the start that pay interest only. */
   readonly interestOnly: number;
-  /** This much principal is left for the last due day, beside its instalment. */
+  /** Principal that is due with the last instalment, on top of it, in minor units. */
   readonly balloon: bigint;
-  /** Unless this is 0, the instalment is that of a loan of so many periods, and the rest a balloon. */
+  /**
+   * Number of periods over which the instalment is sized, if more than `count`; the rest is a
+   * balloon. 0 if unused.
+   */
   readonly sizedOver: number;
 }
 
-/** A loan keeps these terms of its product for good. Only the rate follows later ones. */
+/**
+ * The product's terms that an instalment loan keeps from its opening on, even if the product
+ * changes them.
+ */
 export type Rules = Pick<Terms, 'dayCount' | 'rounding' | 'repayment'> & {
   readonly early: NonNullable<Terms['early']>;
 };
 
+/**
+ * All terms from which an instalment loan's schedule is computed, except its principal and rates.
+ */
 export interface Agreement extends Schedule, Rules {}
 
-/** A loan has this yearly rate, in millionths, from a day on. */
+/**
+ * A loan's yearly interest rate, in millionths, and its terms for arrears, from the day `from` on.
+ */
 export interface Rate {
   readonly from: Day;
   readonly rate: number;
   readonly late?: LateRules | undefined;
 }
 
-/** Throws `bad_input` with the first field that is wrong. */
+/** Validates an instalment loan's agreement. Throws `bad_input` naming the first invalid field. */
 export function assertAgreement(agreement: Agreement, principal: bigint): void {
   const { count, every, step, method, interestOnly, balloon, sizedOver } = agreement;
   if (!isWithin(count, 1, INSTALMENTS_MAX))
@@ -75,6 +93,7 @@ export function isWithin(value: number, min: number, max: number): boolean {
   return Number.isInteger(value) && value >= min && value <= max;
 }
 
+/** Throws `bad_input` for a field of the caller's request. */
 export function refuse(field: string, text: string): never {
   throw new BankError('bad_input', `${field}: ${text}`);
 }

@@ -7,7 +7,8 @@ import { capSuspended } from './late-charges.ts';
 import { type Row, totalOf } from './rows.ts';
 
 /**
- * Allocates a repayment, and returns how much went to each debt. Any excess is not taken. The order is:
+ * Allocates a repayment, and returns how much went to each debt. Any excess is not taken. The order
+ * is:
  * 1. ordinary fees, if the agreement's `repayment` begins with fees;
  * 2. due instalments, oldest first, each in the agreement's order of interest and principal;
  * 3. ordinary fees otherwise, also if `repayment` has them in the middle;
@@ -30,7 +31,10 @@ export function allocatePayment(loan: AmortizationState, amount: bigint): Debts 
   return { fees: since('fees'), interest: since('interest'), principal: since('principal') };
 }
 
-/** Reallocates money that has paid late charges to the unpaid due instalments. The charges are owed again. */
+/**
+ * Reallocates money that has paid late charges to the unpaid due instalments. The charges are owed
+ * again.
+ */
 export function reclaimLateCharges(loan: AmortizationState): void {
   const [amount, before] = [loan.fees.reclaim(loan.due), { ...loan.paid }];
   if (amount === 0n) return;
@@ -42,8 +46,8 @@ export function reclaimLateCharges(loan: AmortizationState): void {
 }
 
 /**
- * Pays the due instalments, oldest first and each in full before the next. Returns the unused amount.
- * With an amount of 0 it brings `oldestUnpaid` up to date after instalments have changed.
+ * Pays the due instalments, oldest first and each in full before the next. Returns the unused
+ * amount. With an amount of 0 it brings `oldestUnpaid` up to date after instalments have changed.
  */
 export function payDue(loan: AmortizationState, amount: bigint): bigint {
   const { schedule } = loan;
@@ -69,8 +73,9 @@ function payFees(loan: AmortizationState, amount: bigint, withLate: boolean): bi
 }
 
 /**
- * Pays instalments that are not yet due, from the next or from the last as the agreement's `early` says.
- * Only the first open one takes interest, and only that accrued up to today. Returns the unused amount.
+ * Pays instalments that are not yet due, from the next or from the last as the agreement's `early`
+ * says. Only the first open one takes interest, and only that accrued up to today. Returns the
+ * unused amount.
  */
 function prepay(loan: AmortizationState, amount: bigint): bigint {
   const { schedule, owed } = loan;
@@ -95,9 +100,10 @@ function prepay(loan: AmortizationState, amount: bigint): bigint {
 }
 
 /**
- * Whether a prepayment should go to principal only. It should if it fits into the unpaid rest of the
- * first open instalment, and that rest is too small for the interest, which will thus be deferred.
- * Allocated to interest, the prepayment would cost the borrower more than paying on the due day.
+ * Whether a prepayment should go to principal only. It should if it fits into the unpaid rest of
+ * the first open instalment, and that rest is too small for the interest, which will thus be
+ * deferred. Allocated to interest, the prepayment would cost the borrower more than paying on the
+ * due day.
  */
 function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
   const { schedule, owed } = loan;
@@ -122,7 +128,10 @@ function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
 
 type Split = Row['paid'];
 
-/** Pays up to `open` of one instalment, in the agreement's order, and adds it to `paid`. Returns what it took. */
+/**
+ * Pays up to `open` of one instalment, in the agreement's order, and adds it to `paid`. Returns
+ * what it took.
+ */
 function payInto(loan: AmortizationState, paid: Split, amount: bigint, open: Split): Split {
   const taken = { principal: 0n, interest: 0n };
   for (const debt of loan.schedule.agreement.repayment) {

@@ -11,8 +11,8 @@ import type { DayRules } from './rule-versions.ts';
 const noDebts = (): Debts => ({ fees: 0n, interest: 0n, principal: 0n });
 
 /**
- * An instalment loan's position on one day, in minor units. `Amortization` moves it through time, by
- * the functions of allocation.ts, late-charges.ts and rescheduling.ts. Other code only reads it.
+ * An instalment loan's position on one day, in minor units. `Amortization` moves it through time,
+ * by the functions of allocation.ts, late-charges.ts and rescheduling.ts. Other code only reads it.
  */
 export abstract class AmortizationState {
   /** Outstanding debts. `interest` counts only interest that has fallen due. */
@@ -23,7 +23,9 @@ export abstract class AmortizationState {
   readonly waived = noDebts();
   /** Total written off of each debt. */
   readonly lost = noDebts();
-  /** The part of the written-off debts that was in suspense (non-accrual), and so never was income. */
+  /**
+   * The part of the written-off debts that was in suspense (non-accrual), and so never was income.
+   */
   readonly lostSuspended: Earnings = { fees: 0n, interest: 0n };
   /** Net change of `paid` from reallocating paid late charges to overdue instalments. */
   readonly shifted = noDebts();
@@ -64,7 +66,10 @@ export abstract class AmortizationState {
     return this.owed.interest + this.owed.principal - notDue + prepaid.principal;
   }
 
-  /** The amount that may be collected: fees and due instalments, or the whole debt from the last due day on. */
+  /**
+   * The amount that may be collected: fees and due instalments, or the whole debt from the last due
+   * day on.
+   */
   get payable(): bigint {
     const { next, agreement } = this.schedule;
     return next < agreement.count ? this.due + this.owed.fees : this.payOff;

@@ -116,7 +116,7 @@ const payments = fc.array(fc.tuple(fc.nat(70), fc.bigInt(1n, 500_00n), fc.boolea
   maxLength: 12,
 });
 
-it('shares out the whole principal, and ends with the pay-off, whatever is paid when', () => {
+it('allocates the whole principal, and ends with the pay-off, whatever is paid when', () => {
   const holds = fc.property(
     agreements,
     rates,
@@ -162,7 +162,7 @@ it('shares out the whole principal, and ends with the pay-off, whatever is paid 
   fc.assert(holds, { numRuns: 400 });
 });
 
-it('goes on from a checkpoint as it does from the payout', () => {
+it('gives the same result from a checkpoint as from the payout', () => {
   const holds = fc.property(agreements, rates, principals, (agreement, rates, principal) => {
     const whole = new Amortization(agreement, rates, agreement.start, principal);
     let resumed = new Amortization(agreement, rates, agreement.start, principal);
@@ -195,7 +195,8 @@ it('lets no borrower fall behind who pays the printed instalments early', () => 
     fc.boolean(),
     (asked, allRates, principal, habits, readsAgain) => {
       const agreement = { ...asked, early: 'next' } as const;
-      // An equal instalment for a later period's rate is a forecast, since it rests on earlier payments.
+      // An equal instalment for a later period's rate is a forecast, because it depends on earlier
+      // payments.
       const isKnown = ({ from }: Rate) => from < dueDay(agreement, 1);
       const rates = agreement.method === 'equal-principal' ? allRates : allRates.filter(isKnown);
       const made: [number, bigint][] = [];
@@ -230,7 +231,7 @@ describe('a long loan', () => {
     rate: fc.oneof(fc.constant(0), fc.nat(400_000), fc.nat(10_000_000)),
     principal: fc.oneof(fc.bigInt(1_000_00n, 9_000_00n), fc.bigInt(9_000_00n, 10n ** 12n)),
   });
-  /** Gives what should be equal in the instalments from this one on, without the balloon. */
+  /** Returns what should be equal in the instalments from an index on, without the balloon. */
   const partsOf = (
     amortization: Amortization,
     { method, balloon, count }: Agreement,
@@ -260,7 +261,7 @@ describe('a long loan', () => {
     fc.assert(holds, { numRuns: 80 });
   });
 
-  it('has neither after a new rate', () => {
+  it('has no instalment of 0 or 5% off after a new rate either', () => {
     const holds = fc.property(loans, fc.nat(400_000), ({ asked, count, rate, principal }, next) => {
       const agreement = { ...asked, count, balloon: 0n };
       const rates = [
@@ -306,7 +307,7 @@ describe('a long loan', () => {
   });
 });
 
-it('stands as it did on the day on which the rules were revised, whatever was paid', () => {
+it('is unchanged on the day of the switch to rules version 2, whatever was paid', () => {
   const holds = fc.property(
     agreements,
     rates,
@@ -314,7 +315,7 @@ it('stands as it did on the day on which the rules were revised, whatever was pa
     payments,
     (agreement, rates, principal, payments) => {
       const rulesV2From = payments.reduce((today, [gap]) => today + gap, agreement.start);
-      const [revised, former] = [rulesV2From, Number.POSITIVE_INFINITY].map((from) => {
+      const [switched, unswitched] = [rulesV2From, Number.POSITIVE_INFINITY].map((from) => {
         const amortization = new Amortization(agreement, rates, agreement.start, principal, {
           rulesV2From: from,
         });
@@ -326,7 +327,7 @@ it('stands as it did on the day on which the rules were revised, whatever was pa
         }
         return [amortization.owed, amortization.paid, amortization.due, amortization.running];
       });
-      expect(revised).toEqual(former);
+      expect(switched).toEqual(unswitched);
     },
   );
   fc.assert(holds, { numRuns: 300 });
@@ -376,7 +377,7 @@ it('sizes the instalment for a new rate as if nothing had been paid ahead', () =
   expect(sizeAfter(300_00n)).toBe(sizeAfter(0n));
 });
 
-it('splits an early payment on the day of the revision as the former rules have booked it', () => {
+it('allocates a prepayment on the day of the switch to rules version 2 as version 1 did', () => {
   const start = day('2023-12-25');
   const agreement: Agreement = {
     ...{ start, count: 7, every: 3, step: 'months', method: 'equal-instalments' },
@@ -385,7 +386,7 @@ it('splits an early payment on the day of the revision as the former rules have 
   };
   const interestPaid = (rulesV2From: number) => {
     const amortization = new Amortization(agreement, [{ from: 0, rate: 85_100 }], start, 1560_74n, {
-      rulesV2From: rulesV2From,
+      rulesV2From,
     });
     amortization.pay(259_62n);
     amortization.advanceTo(start + 29);
@@ -401,7 +402,7 @@ it('splits an early payment on the day of the revision as the former rules have 
   ]);
 });
 
-it('follows the revised rules from the start if it is imported on the day of the revision', () => {
+it('follows rules version 2 from the start if it is imported on the day of the switch', () => {
   const start = day('2023-12-25');
   const agreement: Agreement = {
     ...{ start, count: 12, every: 1, step: 'months', method: 'equal-instalments' },

@@ -19,8 +19,8 @@ import { type Instalment, isUnpaid, totalOf } from './rows.ts';
 import { type DayRules, type RuleDates, rulesOn, type V3Bookings } from './rule-versions.ts';
 
 /**
- * Computes an instalment loan, without I/O. The caller alternates `advanceTo` with the loan's events
- * (payments, fees, new terms) in the order of their days, and reads what is owed and due.
+ * Computes an instalment loan, without I/O. The caller alternates `advanceTo` with the loan's
+ * events (payments, fees, new terms) in the order of their days, and reads what is owed and due.
  */
 export class Amortization extends AmortizationState {
   /** Rates that have not begun yet, ascending by day. */
@@ -70,7 +70,10 @@ export class Amortization extends AmortizationState {
     return { due: timetable.dueOf(index), size: this.schedule.sizeOf(index) };
   }
 
-  /** Whether today's interest counts as income. False while it is paused or the loan is on non-accrual. */
+  /**
+   * Whether today's interest counts as income. False while it is paused or the loan is on
+   * non-accrual.
+   */
   get accrues(): boolean {
     const rate = this.#futureRates.findLast(({ from }) => from <= this.day);
     const terms = rate === undefined ? this.lateness.terms : rate.late;
@@ -82,12 +85,18 @@ export class Amortization extends AmortizationState {
     return BigInt(rowsOwingLateFee(this).length) * (this.lateness.terms?.fee ?? 0n);
   }
 
-  /** A state from which a later replay can resume, or null if the loan's earlier events still matter. */
+  /**
+   * A state from which a later replay can resume, or null if the loan's earlier events still
+   * matter.
+   */
   get checkpoint(): Checkpoint | null {
     return this.fees.reclaimable === 0n ? this.#stateOnPlan : null;
   }
 
-  /** The loan's state if today is a due day, nothing is unpaid or prepaid and the sizes are equal, else null. */
+  /**
+   * The loan's state if today is a due day, nothing is unpaid or prepaid and the sizes are equal,
+   * else null.
+   */
   get #stateOnPlan(): Checkpoint | null {
     const { next, rows, sizes, agreement } = this.schedule;
     const { timetable, deferred, exactAccrued } = this.interest;
@@ -117,7 +126,9 @@ export class Amortization extends AmortizationState {
     }
   }
 
-  /** Advances to `day`, with the late fees that end-of-day processing charges if nothing is paid. */
+  /**
+   * Advances to `day`, with the late fees that end-of-day processing charges if nothing is paid.
+   */
   advanceUnpaidTo(day: Day): void {
     // Until the terms change, a fee is the same on whichever day it is charged.
     const ends = [
@@ -131,14 +142,18 @@ export class Amortization extends AmortizationState {
     }
   }
 
-  /** Records that today's following events were booked under rules version 3. Matters on the day of the switch. */
+  /**
+   * Records that today's following events were booked under rules version 3. Matters on the day of
+   * the switch.
+   */
   markV3(): void {
     this.#v3Today.hasEvent = true;
   }
 
   /**
-   * Applies new terms today. A new rate must already be among the constructor's `rates`. Terms that were
-   * booked under rules version 3 (`isV3`) follow those rules even if they are backdated to before it.
+   * Applies new terms today. A new rate must already be among the constructor's `rates`. Terms that
+   * were booked under rules version 3 (`isV3`) follow those rules even if they are backdated to
+   * before it.
    */
   change(change: Change, isV3 = false): void {
     this.#v3Today.hasTerms ||= isV3;
@@ -151,13 +166,17 @@ export class Amortization extends AmortizationState {
   /** Applies a repayment today, and returns how much went to each debt. Any excess is not taken. */
   pay(amount: bigint): Debts {
     const paid = allocatePayment(this, amount);
-    // Release 0.4.0 may have booked a checkpoint here, and a replay from it could reclaim no late charge.
+    // Release 0.4.0 may have booked a checkpoint here, and a replay from it could reclaim no late
+    // charge.
     if (!this.rules.lateChargesPaidLast && this.fees.reclaimable > 0n && this.#stateOnPlan)
       this.fees.finalise();
     return paid;
   }
 
-  /** Waives or refunds the given amounts of single fees. A fee that a correction has removed is skipped. */
+  /**
+   * Waives or refunds the given amounts of single fees. A fee that a correction has removed is
+   * skipped.
+   */
   relieve(relief: Relief, shares: readonly Share[]): void {
     let money = 0n;
     for (const share of shares) {
@@ -174,7 +193,10 @@ export class Amortization extends AmortizationState {
     capSuspended(this);
   }
 
-  /** Waives up to `amount` of interest: first due interest, oldest first, then interest accrued up to today. */
+  /**
+   * Waives up to `amount` of interest: first due interest, oldest first, then interest accrued up
+   * to today.
+   */
   waiveInterest(amount: bigint): void {
     const waived = min(amount, this.owed.interest + this.running);
     const due = min(waived, this.owed.interest);
@@ -199,8 +221,9 @@ export class Amortization extends AmortizationState {
   }
 
   /**
-   * Returns all instalments, assuming that what is due is paid today and the rest on its due days. Interest
-   * after the last due day adds rows. It runs this object to the loan's end, so read other figures first.
+   * Returns all instalments, assuming that what is due is paid today and the rest on its due days.
+   * Interest after the last due day adds rows. It runs this object to the loan's end, so read other
+   * figures first.
    */
   finish(): Instalment[] {
     const { schedule } = this;

@@ -4,32 +4,46 @@ import type { Instalment } from './rows.ts';
 import type { RuleDates } from './rule-versions.ts';
 
 /**
- * On a due day on which nothing is unpaid or paid ahead, this and the principal are all that later
- * instalments rest on.
+ * An instalment loan's state on a due day on which nothing is unpaid or prepaid. With the
+ * principal, it suffices to compute later instalments without replaying earlier events.
  */
 export interface Checkpoint {
-  /** The coming instalments have this size, apart from the last and those of interest alone. */
+  /** Size of the future instalments, except the last one and interest-only ones, in minor units. */
   readonly size: bigint;
-  /** The rounding `carry` has left these parts. */
+  /**
+   * Interest carried into the next instalment, in 1/`ExactInterest.unit` of a minor unit. 0 unless
+   * the rounding is `carry`.
+   */
   readonly carried: bigint;
 }
 
-/** A loan had this state in another system, beside its principal. */
+/** The state, besides its principal, in which a running loan was imported from another system. */
 export interface TakenOver {
-  /** The days before this one cost no penalty. */
+  /** The day as of which the loan was imported. Earlier days cost no penalty interest. */
   readonly day: Day;
-  /** These instalments are unpaid, the oldest first. Their principal is part of the loan's. */
+  /** The unpaid instalments, oldest first. Their principal is included in the loan's principal. */
   readonly arrears: readonly Omit<Instalment, 'paid'>[];
   readonly fees: bigint;
-  /** The next instalment has this size, if `keptSizesOf` allows it. 0 means none. */
+  /**
+   * Wanted size of the next instalment, used if it fits the remaining debt. 0 to have it computed.
+   */
   readonly size: bigint;
 }
 
-/** A course needs this beside the agreement, unless it begins with a payout under today's rules. */
+/**
+ * Optional inputs of `Amortization`. Without them the loan starts at its payout, under the newest
+ * rules.
+ */
 export interface Beginning extends Partial<RuleDates> {
-  /** The course goes on from this. It can tell and pay what is due, but must not be paid ahead or finished. */
+  /**
+   * A saved state to resume from. The result can report and pay what is due, but must not be
+   * prepaid or finished.
+   */
   readonly checkpoint?: Checkpoint | undefined;
-  /** These changes were agreed ahead. They ascend by day, and each is made when its day has begun. */
+  /**
+   * New terms that were agreed in advance, ascending by day. Each is applied at the start of its
+   * day.
+   */
   readonly coming?: readonly Change[];
   readonly takenOver?: TakenOver | undefined;
 }

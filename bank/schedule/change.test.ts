@@ -59,7 +59,8 @@ it('spreads arrears as the re-amortization of Fineract does (LoanReAmortization.
   expect(rowsOf(amortization)).toBe('1643+58 0+0 2034+98 2095+37 2107+25 2121+12');
 });
 
-// LoanReschedule.feature, "multiple installments". Fineract names the first instalment that changes.
+// LoanReschedule.feature, "multiple installments". Fineract names the first instalment that
+// changes.
 it.each([
   [{ nextDue: day('2023-09-15') }, '08-01:100000 09-15:100000 10-15:100000'],
   [{ count: 4 }, '08-01:100000 09-01:50000 10-01:50000 11-01:50000 12-01:50000'],

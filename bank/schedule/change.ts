@@ -3,34 +3,53 @@ import { formatRate } from '../interest/rate.ts';
 import { RATE_MAX } from '../interest/terms.ts';
 import { INSTALMENTS_MAX, isWithin, LAST_DAY, refuse, WAIT_DAYS_MAX } from './agreement.ts';
 
-/** Changes keep the place in this list. */
+/**
+ * The ways in which new terms can treat arrears. A change stores the index, so never reorder them.
+ */
 export const ARREARS_RULES = ['capitalise', 'spread'] as const;
 export const HOLIDAY_MAX = 120;
 
-/** An instalment loan has these terms from a day on. What is left out stays as it is. */
+/**
+ * New terms of an instalment loan from `day` on, such as a rate or a payment holiday. Omitted terms
+ * are unchanged.
+ */
 export interface Change {
   readonly day: Day;
-  /** A fixed yearly rate, in millionths. */
+  /** A new fixed yearly interest rate, in millionths. */
   readonly rate?: number;
-  /** The loan follows its product's rate, with this margin. */
+  /** Makes the loan follow its product's rate plus this margin, in millionths a year. */
   readonly margin?: number;
-  /** So many instalments are left, without those that have fallen due. */
+  /** New number of remaining instalments, not counting those that have fallen due. */
   readonly count?: number;
-  /** The next instalment is due on this day, and later ones are counted from it. */
+  /** New due day of the next instalment. Later due days are counted from it. */
   readonly nextDue?: Day;
-  /** So many due days are skipped, and all coming instalments move by as many periods. */
+  /**
+   * Payment holiday: the number of due days to skip. All future instalments move by as many
+   * periods.
+   */
   readonly holiday?: number;
-  /** The periods of the holiday cost no interest. */
+  /** True if the periods of the payment holiday accrue no interest. */
   readonly withoutInterest?: boolean;
-  /** The days up to and including this one cost no interest. The instalment keeps its size. */
+  /**
+   * Last day, inclusive, of a pause in which no interest accrues. The instalments keep their size.
+   */
   readonly pauseUntil?: Day;
-  /** What is overdue is paid with the coming instalments. `capitalise` makes its interest principal. */
+  /**
+   * Moves overdue amounts into the future instalments. `capitalise` also turns their interest into
+   * principal.
+   */
   readonly arrears?: (typeof ARREARS_RULES)[number];
-  /** What is paid ahead lowers all coming instalments, and the loan keeps its whole term. */
+  /**
+   * True to spread prepayments over all future instalments, so that they shrink and the loan keeps
+   * its full term.
+   */
   readonly lowersInstalment?: boolean;
 }
 
-/** True if the coming instalments are planned anew. */
+/**
+ * Whether new terms replan the future instalments, instead of only changing the rate or pausing
+ * interest.
+ */
 export function isRescheduling(change: Change): boolean {
   return (
     (change.count ?? change.nextDue ?? change.holiday ?? change.arrears) !== undefined ||
@@ -38,7 +57,7 @@ export function isRescheduling(change: Change): boolean {
   );
 }
 
-/** Throws `bad_input` with the first field that is wrong. */
+/** Validates new terms of an instalment loan. Throws `bad_input` naming the first invalid field. */
 export function assertChange(change: Change): void {
   const { day, rate, margin, count, nextDue, holiday, pauseUntil, arrears } = change;
   if (!isRescheduling(change) && (rate ?? margin ?? pauseUntil) === undefined)

@@ -1,7 +1,7 @@
 // The figures are those of the European Commission's "Examples of the calculation of the APRC"
-// (aprc-examples-calculation_en.pdf, 2015), as the tests of rimas-kudelis/php-apr-calculator quote them.
-// They are for Directive 2014/17/EU, whose equation is that of Directive 2008/48/EC. Each loan is of
-// 200,000.00 over 20 years, with a fee of 4,000.00 at the payout.
+// (aprc-examples-calculation_en.pdf, 2015), as the tests of rimas-kudelis/php-apr-calculator quote
+// them. They are for Directive 2014/17/EU, whose equation is that of Directive 2008/48/EC. Each
+// loan is of 200,000.00 over 20 years, with a fee of 4,000.00 at the payout.
 import { expect, it } from 'vitest';
 import { parseDay } from '../basics/dates.ts';
 import { dueDay } from '../interest/periods.ts';
@@ -28,8 +28,8 @@ it.each([
   expect((100 * effectiveRateOf(timing, 196_000_00n, payments)).toFixed(6)).toBe(percent);
 });
 
-// The Commission keeps its last instalment equal, although rounding leaves about a euro for it. That
-// changes the rate in its fifth decimal.
+// The Commission keeps its last instalment equal, although rounding leaves about a euro for it.
+// That changes the rate in its fifth decimal.
 it.each([
   ['1', {}, 64_344],
   ['3', { instalmentFee: 16_67n }, 65_886],

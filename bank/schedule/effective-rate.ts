@@ -3,14 +3,17 @@ import { partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
 import { dueDay, indexOn, type Timing } from '../interest/periods.ts';
 import { refuse } from './agreement.ts';
 
-/** Halving the range this often leaves less than a double can tell apart. */
+/**
+ * Iterations of the bisection for the effective rate. Enough to reach the precision of a double.
+ */
 const HALVINGS = 80;
-/** The logarithm of one plus the effective rate is looked for up to this. */
+/** Upper bound of the bisection, as ln(1 + effective rate). */
 const GROWTH_MAX = 20;
 
 /**
- * Gives the annual percentage rate of charge of Directive 2008/48/EC, Annex I, as a fraction. The
- * borrower receives an amount on the start, and makes a payment on each due day.
+ * Returns the annual percentage rate of charge (APRC) of Directive 2008/48/EC, Annex I, as a
+ * fraction. The borrower gets `received` on the start day, and makes one of `payments` on each due
+ * day.
  */
 export function effectiveRateOf(
   timing: Timing,
@@ -35,9 +38,10 @@ export function effectiveRateOf(
 }
 
 /**
- * The directive's year has 12 equal months, 52 weeks, or 365 days and 366 in a leap year. Whole years,
- * months or weeks are counted back from a due day. The days that are left are a part of the year that
- * ends with them.
+ * Returns the time in years from the payout to due day number `periods`, as Directive 2008/48/EC
+ * counts it. A year has 12 equal months, 52 weeks, or 365 or 366 days. Whole years, months or weeks
+ * are counted back from the due day, and the remaining days are a fraction of the year that ends
+ * with them.
  */
 function yearsUntil(timing: Timing, periods: number, due: Day): number {
   const { start, every, step, firstDue } = timing;

@@ -5,26 +5,35 @@ import { dueDay } from '../interest/periods.ts';
 import type { Rounding } from '../interest/terms.ts';
 import type { Agreement } from './agreement.ts';
 
-/** Counts a loan's interest in parts that are so small that no day has a fraction of one. */
+/**
+ * Fixed-point arithmetic for an instalment loan's interest. It counts in fractions of a minor unit
+ * that are small enough for each day's interest to be a whole number of them.
+ */
 export class ExactInterest {
-  /** A minor unit has this many parts. */
+  /** Scale of the fixed-point amounts: the number of fractions in 1 minor unit. */
   readonly unit: bigint;
   readonly #agreement: Agreement;
-  /** For MONTH/12 this is a multiple of the number of days of each period. */
+  /**
+   * Under the day count MONTH/12, a common multiple of all possible period lengths in days.
+   * Otherwise 1.
+   */
   readonly #days: bigint = 1n;
 
   constructor(agreement: Agreement) {
     this.#agreement = agreement;
     const isMonthly = agreement.dayCount === 'MONTH/12';
     const first = dueDay(agreement, 1) - dueDay(agreement, 0);
-    // Periods differ by up to three days, and those of more than a year by leap days too.
+    // Periods differ in length by up to 3 days, and those over a year also by leap days.
     const apart = agreement.every > 12 ? 5 : 3;
     for (let days = first - apart; isMonthly && days <= first + apart; days += 1)
       this.#days *= BigInt(days);
     this.unit = (isMonthly ? 12n * this.#days : BigInt(YEAR_PARTS)) * 1_000_000n;
   }
 
-  /** One minor unit of principal costs this many parts from one day of the period to another. */
+  /**
+   * Returns the interest on 1 minor unit for the days [from, to) of `period`, in fractions of a
+   * minor unit.
+   */
   cost(rate: number, period: Period, from: Day, to: Day): bigint {
     const { dayCount } = this.#agreement;
     if (dayCount !== 'MONTH/12')
@@ -33,12 +42,15 @@ export class ExactInterest {
     return BigInt(rate) * BigInt(period.months * (to - from)) * share;
   }
 
-  /** Gives minor units. `carry` rounds down. */
+  /** Rounds fractions of a minor unit to whole minor units. The rounding `carry` rounds down. */
   round(parts: bigint, rounding: Rounding = this.#agreement.rounding): bigint {
     return divide(parts, this.unit, rounding);
   }
 
-  /** Gives the parts that a period with this interest leaves to the next. */
+  /**
+   * Returns the remainder below 1 minor unit that a period's interest leaves to the next. 0 unless
+   * the rounding is `carry`.
+   */
   carried(parts: bigint): bigint {
     return this.#agreement.rounding === 'carry' ? parts % this.unit : 0n;
   }

@@ -2,23 +2,35 @@ import assert from 'node:assert/strict';
 import { max, min, sum } from '../basics/bigint.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 
-/** Keys keep the place in this list. A waiver or refund that names no fee meets them in this order. */
+/**
+ * The kinds of fees, in the order in which a waiver or refund that names no fee takes them. Stored
+ * fee keys contain the index, so never reorder or extend the list.
+ */
 const KINDS = ['late', 'penalty', 'fee'] as const;
 
-/** A fee that was ordered or imported, an instalment's late fee, or the penalty interest of one period. */
+/**
+ * One fee of an instalment loan: an ordinary fee, an instalment's late fee, or one period's penalty
+ * interest.
+ */
 export interface Fee {
-  /** `fee-1`, `late-2026-02-01` or `penalty-2026-02-01`, with the due day. No correction changes it. */
+  /**
+   * A stable name: `fee-1`, or with the instalment's due day `late-2026-02-01` or
+   * `penalty-2026-02-01`.
+   */
   readonly name: string;
-  /** It was charged on this day, or began to run. */
+  /** The day on which the fee was charged, or on which penalty interest began to accrue. */
   readonly day: Day;
   readonly amount: bigint;
-  /** This includes what was refunded. */
+  /** Amount paid of the fee, in minor units, including what was later refunded. */
   readonly paid: bigint;
   readonly waived: bigint;
   readonly refunded: bigint;
 }
 
-/** A waiver or refund gives up this much of the fee with this key. */
+/**
+ * The part of a waiver or refund that applies to one fee, identified by `key`. A repayment uses the
+ * same form for the part that counts from an earlier due day, with that day as `key`.
+ */
 export interface Share {
   readonly key: number;
   readonly amount: bigint;
@@ -29,11 +41,14 @@ export type Relief = 'waived' | 'refunded';
 type Item = { -readonly [Field in Exclude<keyof Fee, 'name'>]: Fee[Field] } & {
   readonly kind: (typeof KINDS)[number];
   readonly key: number;
-  /** What is paid on it stays there, although an instalment lacks it. */
+  /** True if money paid on this late charge can't be reallocated to an overdue instalment. */
   isFinal: boolean;
 };
 
-/** Keeps each of a loan's fees apart, so that what happens to one never touches another. */
+/**
+ * Tracks each fee of an instalment loan separately, so that paying, waiving or refunding one
+ * affects no other.
+ */
 export class Fees {
   readonly #items = new Map<number, Item>();
   #ordered = 0;
@@ -45,17 +60,20 @@ export class Fees {
     });
   }
 
-  /** This much of the late fees and penalty interest is owed. */
+  /** Unpaid late fees and penalty interest, in minor units. */
   get lateOwed(): bigint {
     return sum(this.#of(LATE).map(ROOM.waived));
   }
 
-  /** `reclaim` would give up to this much. */
+  /** Amount paid on late charges that `reclaim` can still reallocate to overdue instalments. */
   get reclaimable(): bigint {
     return sum(this.#of(LATE).map(reclaimableOf));
   }
 
-  /** A late charge belongs to a due day, and an ordinary fee has none. */
+  /**
+   * Charges `amount` on `day`. Late charges of one kind and `due` day add up; without `due` it is a
+   * new ordinary fee.
+   */
   charge(kind: Item['kind'], day: Day, amount: bigint, due?: Day): void {
     if (amount === 0n) return;
     const key = (due ?? ++this.#ordered) * KINDS.length + KINDS.indexOf(kind);
@@ -65,7 +83,9 @@ export class Fees {
     this.#items.set(key, item);
   }
 
-  /** Pays the oldest first, and gives what it has paid. */
+  /**
+   * Pays ordinary fees, and late charges too if `withLate`, oldest first. Returns the amount used.
+   */
   pay(amount: bigint, withLate: boolean): bigint {
     let left = amount;
     for (const item of this.#of(withLate ? KINDS : ['fee'])) {
@@ -76,7 +96,10 @@ export class Fees {
     return amount - left;
   }
 
-  /** Makes up to this much of the late charges unpaid again, the newest first, and gives how much. */
+  /**
+   * Makes up to `amount` of the paid late charges unpaid again, newest first. Returns the amount
+   * freed.
+   */
   reclaim(amount: bigint): bigint {
     let left = amount;
     for (const item of this.#of(LATE).reverse()) {
@@ -87,14 +110,17 @@ export class Fees {
     return amount - left;
   }
 
-  /** Nothing that is paid so far will be reclaimed. */
+  /**
+   * Marks all fees charged so far as final, so that `reclaim` never takes back what is paid on
+   * them.
+   */
   finalise(): void {
     for (const item of this.#items.values()) item.isFinal = true;
   }
 
   /**
-   * Shares out up to this amount, or all that can be waived or refunded, among the fees or that of this
-   * name. A fee that has just the amount is taken to be meant.
+   * Allocates a waiver or refund of up to `amount` (default: all that is possible) to the fees, or
+   * to the fee called `name`. If one fee has exactly that amount open to it, that fee is chosen.
    */
   sharesOf(relief: Relief, amount?: bigint, name?: string): Share[] {
     const room = ROOM[relief];
@@ -111,8 +137,9 @@ export class Fees {
   }
 
   /**
-   * Gives up a share as far as its fee is still there. A correction may have paid a fee before it was
-   * waived, and that money is `freed`.
+   * Waives or refunds part of one fee, as far as the fee still exists, and returns that amount as
+   * `given`. A backdated repayment may have paid the fee before it was waived: that money is
+   * returned as `freed`.
    */
   relieve(relief: Relief, { key, amount }: Share): { given: bigint; freed: bigint } {
     const item = this.#items.get(key);
@@ -132,7 +159,10 @@ export class Fees {
 
 const LATE = ['late', 'penalty'] as const;
 
-/** What is owed can be waived, and what is paid refunded. A refund stands although its payment bounces. */
+/**
+ * How much of a fee can be waived (what is owed) or refunded (what is paid). A refund stays even if
+ * its payment is reversed.
+ */
 const ROOM: Record<Relief, (item: Item) => bigint> = {
   waived: ({ amount, paid, waived }) => amount - paid - waived,
   refunded: ({ paid, refunded }) => max(0n, paid - refunded),

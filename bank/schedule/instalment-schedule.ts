@@ -8,11 +8,13 @@ import { type Row, Rows, totalOf } from './rows.ts';
 import type { DayRules } from './rule-versions.ts';
 
 /**
- * A loan's instalments, indexed from 0: those that have fallen due, and the planned sizes of the rest.
- * `oldestUnpaid <= next <= lastOpen`.
+ * A loan's instalments, indexed from 0: those that have fallen due, and the planned sizes of the
+ * rest.
  */
 export class InstalmentSchedule {
-  /** The agreement as rescheduled so far. Its numbers of instalments count from the loan's first. */
+  /**
+   * The agreement as rescheduled so far. Its numbers of instalments count from the loan's first.
+   */
   agreement: Agreement;
   readonly rows = new Rows();
   /** Planned size of each instalment by index, in minor units. Valid from index `next` on. */
@@ -45,7 +47,9 @@ export class InstalmentSchedule {
     return this.rows.slice(this.oldestUnpaid, this.next);
   }
 
-  /** Whether an instalment's size includes its interest (annuity), instead of being principal only. */
+  /**
+   * Whether an instalment's size includes its interest (annuity), instead of being principal only.
+   */
   isLevel(index: number): boolean {
     return this.agreement.method === 'equal-instalments' && index >= this.agreement.interestOnly;
   }
@@ -74,7 +78,10 @@ export class InstalmentSchedule {
     this.#interest.timetable.base = arrears.length;
   }
 
-  /** Makes the next instalment due on `day`, and fixes its principal and interest. Returns its unpaid interest. */
+  /**
+   * Makes the next instalment due on `day`, and fixes its principal and interest. Returns its
+   * unpaid interest.
+   */
   fallDue(day: Day, { prepaymentsMove }: DayRules): bigint {
     const { next: index, prepaid } = this;
     const row = this.rows.at(index);
@@ -104,7 +111,10 @@ export class InstalmentSchedule {
     return row.interest - paid.interest;
   }
 
-  /** Turns all prepayments into a paid instalment of `day`, so that they cover no later one. Returns false if there are none. */
+  /**
+   * Turns all prepayments into a paid instalment of `day`, so that they cover no later one. Returns
+   * false if there are none.
+   */
   settlePrepaid(day: Day): boolean {
     const paid = { ...this.prepaid };
     this.rows.truncate(this.next);

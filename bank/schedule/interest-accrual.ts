@@ -14,16 +14,20 @@ export class InterestAccrual {
   exactAccrued: bigint;
   /** Unrounded interest with which the current period began, in fractions of a minor unit. */
   exactCarried: bigint;
-  /** Interest of the current period so far on 1 minor unit of principal, in fractions of a minor unit. */
+  /**
+   * Interest of the current period so far on 1 minor unit of principal, in fractions of a minor
+   * unit.
+   */
   unitCost = 0n;
   /**
-   * Interest of ended periods that is left to a later instalment, in minor units. Negative if interest
-   * of the current period was waived or settled.
+   * Interest of ended periods that is left to a later instalment, in minor units. Negative if
+   * interest of the current period was waived or settled.
    */
   deferred = 0n;
   /**
-   * The part of `deferred` that new terms or a waiver moved into the next instalment, in minor units.
-   * It changes that instalment's size only where interest is paid on top of a fixed principal.
+   * The part of `deferred` that new terms or a waiver moved into the next instalment, in minor
+   * units. It changes that instalment's size only where interest is paid on top of a fixed
+   * principal.
    */
   moved = 0n;
 
@@ -39,7 +43,10 @@ export class InterestAccrual {
     return this.exact.round(this.exactAccrued);
   }
 
-  /** Accrues interest on `principal` for the days [from, to). Returns it in fractions of a minor unit. */
+  /**
+   * Accrues interest on `principal` for the days [from, to). Returns it in fractions of a minor
+   * unit.
+   */
   accrue(principal: bigint, from: Day, to: Day): bigint {
     const cost = this.timetable.costOf(this.rate, from, to);
     this.unitCost += cost;
@@ -47,7 +54,10 @@ export class InterestAccrual {
     return cost * principal;
   }
 
-  /** Ends the period on its due day, and adds its interest to `deferred`. Returns that interest plus `moved`. */
+  /**
+   * Ends the period on its due day, and adds its interest to `deferred`. Returns that interest plus
+   * `moved`.
+   */
   endPeriod(): bigint {
     const { accrued, moved } = this;
     this.deferred += accrued;

@@ -1,18 +1,23 @@
-// What arrears cost an instalment loan: late fees, penalty interest, and non-accrual of its interest.
+// What arrears cost an instalment loan: late fees, penalty interest, and non-accrual of its
+// interest.
 import type { Day } from '../basics/dates.ts';
 import type { LateRules } from '../interest/terms.ts';
 import type { AmortizationState } from './amortization-state.ts';
 import { isUnpaid, type Row } from './rows.ts';
 
-/** Returns the day from which the current arrears put the loan on non-accrual, or Infinity for never. */
+/**
+ * Returns the day from which the current arrears put the loan on non-accrual, or Infinity for
+ * never.
+ */
 export function nonAccrualFrom(loan: AmortizationState, terms: LateRules | undefined): Day {
   const since = terms?.nonAccrualDays ? loan.unpaidSince : null;
   return since === null ? Number.POSITIVE_INFINITY : since + terms!.nonAccrualDays;
 }
 
 /**
- * Charges penalty interest on the overdue principal from today until before `to`. On non-accrual it also
- * suspends that penalty and `exactInterest`, those days' ordinary interest in fractions of a minor unit.
+ * Charges penalty interest on the overdue principal from today until before `to`. On non-accrual it
+ * also suspends that penalty and `exactInterest`, those days' ordinary interest in fractions of a
+ * minor unit.
  */
 export function accruePenalty(loan: AmortizationState, exactInterest: bigint, to: Day): void {
   const { lateness, schedule, day } = loan;
@@ -25,7 +30,9 @@ export function accruePenalty(loan: AmortizationState, exactInterest: bigint, to
   if (day >= nonAccrualFrom(loan, terms)) lateness.suspend(exactInterest, penalty);
 }
 
-/** Returns the unpaid instalments that are overdue long enough for a late fee, and have had none. */
+/**
+ * Returns the unpaid instalments that are overdue long enough for a late fee, and have had none.
+ */
 export function rowsOwingLateFee({ lateness: { terms }, schedule, day }: AmortizationState): Row[] {
   if (!terms?.fee) return [];
   const { rows, oldestUnpaid, next, agreement } = schedule;
@@ -34,7 +41,9 @@ export function rowsOwingLateFee({ lateness: { terms }, schedule, day }: Amortiz
     .filter((row) => !row.hasLateFee && day - row.due > terms.feeDays && isUnpaid(row));
 }
 
-/** Charges the late fee of yesterday's terms once for each instalment that is overdue long enough. */
+/**
+ * Charges the late fee of yesterday's terms once for each instalment that is overdue long enough.
+ */
 export function chargeLateFees(loan: AmortizationState): void {
   for (const row of rowsOwingLateFee(loan)) {
     const { fee } = loan.lateness.terms!;
@@ -44,7 +53,10 @@ export function chargeLateFees(loan: AmortizationState): void {
   }
 }
 
-/** Caps the amounts in suspense (non-accrual) at what is still owed. Call it whenever a debt has shrunk. */
+/**
+ * Caps the amounts in suspense (non-accrual) at what is still owed. Call it whenever a debt has
+ * shrunk.
+ */
 export function capSuspended({ lateness, owed, running }: AmortizationState): void {
   lateness.limitTo({ fees: owed.fees, interest: owed.interest + running });
 }

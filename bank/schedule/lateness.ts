@@ -3,19 +3,22 @@ import type { Day } from '../basics/dates.ts';
 import type { LateRules } from '../interest/terms.ts';
 import type { ExactInterest } from './exact.ts';
 
-/** Penalty interest counts among a loan's fees. */
+/** Amounts of the two debts that are income for the lender. Penalty interest counts as fees. */
 export type Earnings = Record<'fees' | 'interest', bigint>;
 
-/** Keeps count of what a loan's arrears have cost, and of the part of its debts that is no income yet. */
+/**
+ * Counters for an instalment loan's arrears: the late charges, and the income in suspense
+ * (non-accrual).
+ */
 export class Lateness {
-  /** Penalty interest and late fees have added this much to the fees, in all. */
+  /** Total of the penalty interest and late fees charged, in minor units. */
   charged = 0n;
   /** The product's terms for arrears that are in force, or undefined if it has none. */
   terms: LateRules | undefined;
   /** First day that can cost penalty interest: the day of an import, otherwise 0. */
   firstDay: Day = 0;
   readonly #exact: ExactInterest;
-  /** The present arrears have cost this many parts of penalty interest. */
+  /** Unrounded penalty interest of the current spell of arrears, in fractions of a minor unit. */
   #penaltyParts = 0n;
   readonly #suspendedParts: Earnings = { fees: 0n, interest: 0n };
 
@@ -28,7 +31,10 @@ export class Lateness {
     return { fees: this.#exact.round(fees), interest: this.#exact.round(interest) };
   }
 
-  /** Gives the minor units that these parts add. The penalty of one spell of arrears is rounded once. */
+  /**
+   * Adds penalty interest in fractions of a minor unit. Returns the minor units to charge, so that
+   * a spell of arrears is rounded only once.
+   */
   addPenalty(parts: bigint): bigint {
     const before = this.#exact.round(this.#penaltyParts);
     this.#penaltyParts += parts;
@@ -46,7 +52,10 @@ export class Lateness {
     this.#suspendedParts.fees += penalty * this.#exact.unit;
   }
 
-  /** The oldest debts are paid first, so what is suspended goes last. */
+  /**
+   * Caps the suspended amounts at the `unpaid` debts. The oldest debts are paid first, so suspended
+   * ones are paid last.
+   */
   limitTo(unpaid: Earnings): void {
     for (const debt of ['fees', 'interest'] as const)
       this.#suspendedParts[debt] = min(this.#suspendedParts[debt], unpaid[debt] * this.#exact.unit);

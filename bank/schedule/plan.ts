@@ -5,7 +5,10 @@ import { Amortization } from './amortization.ts';
 import { effectiveRateOf } from './effective-rate.ts';
 import type { Instalment } from './rows.ts';
 
-/** Without the optional fields a schedule has equal instalments and no balloon. */
+/**
+ * A repayment plan as requested. By default it has equal instalments, no interest-only period and
+ * no balloon.
+ */
 export type NewSchedule = Pick<Schedule, 'count' | 'every' | 'step'> & Partial<Schedule>;
 
 export interface PlanRequest extends NewSchedule, Pick<Agreement, 'dayCount'> {
@@ -15,22 +18,32 @@ export interface PlanRequest extends NewSchedule, Pick<Agreement, 'dayCount'> {
   readonly rate: number;
   /** @default 'even' */
   readonly rounding?: Agreement['rounding'];
-  /** The borrower pays these at the payout, with each instalment, and with the last one. */
+  /**
+   * Fee paid at the payout, in minor units. `instalmentFee` is paid with each instalment,
+   * `finalFee` with the last.
+   */
   readonly fee?: bigint;
   readonly instalmentFee?: bigint;
   readonly finalFee?: bigint;
 }
 
+/** A quote for an instalment loan: its schedule, total cost and effective rate. */
 export interface Plan {
   readonly schedule: readonly Omit<Instalment, 'paid'>[];
-  /** The loan costs these two in all. */
+  /** Total interest over the loan's life, in minor units. */
   readonly interest: bigint;
   readonly fees: bigint;
-  /** At this yearly rate, in millionths and compounded yearly, instalments and fees are worth the principal. */
+  /**
+   * Annual percentage rate of charge, in millionths: the rate at which instalments and fees
+   * discount to the principal.
+   */
   readonly effectiveRate: number;
 }
 
-/** Works out the schedule of a loan that is paid out on its start, and paid on every due day. */
+/**
+ * Computes the schedule and cost of a loan that is paid out on its start day and repaid on time.
+ * Books nothing.
+ */
 export function planLoan(request: PlanRequest): Plan {
   const { principal, rate, start, dayCount, rounding = 'even' } = request;
   if (principal <= 0n) throw new BankError('bad_input', 'principal: must be more than 0');
@@ -64,6 +77,7 @@ export function planLoan(request: PlanRequest): Plan {
   return { schedule, interest, fees, effectiveRate };
 }
 
+/** Completes a requested repayment plan with its start day and the defaults. */
 export function scheduleOf(asked: NewSchedule, start: Schedule['start']): Schedule {
   const { count, every, step } = asked;
   const { method = 'equal-instalments', interestOnly = 0, balloon = 0n, sizedOver = 0 } = asked;

@@ -1,4 +1,5 @@
-// What a borrower expects of any loan, whatever its rules are. `.ci/long loans` tries many more lives.
+// What a borrower expects of any loan, whatever its rules are. `.ci/long loans` tries many more
+// lives.
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -94,7 +95,7 @@ class Life {
     for (const one of sent) if (one.day === START) this.send(one);
   }
 
-  /** The loan has cost this much so far, whether that is paid or not. */
+  /** Total cost of the loan so far, paid or not. */
   get cost(): bigint {
     const { paid, payOff, refunded } = this.amortization;
     return paid.fees + paid.interest + paid.principal + payOff - refunded - this.#loan.principal;
@@ -123,7 +124,7 @@ class Life {
   }
 }
 
-/** Gives what the schedule asks for after today. The life is over then. */
+/** Returns the instalments after today. It runs the loan to its end. */
 function askedOf({ amortization, today }: Life): { due: Day; amount: bigint }[] {
   return amortization
     .finish()
@@ -138,7 +139,10 @@ const ways = fc.array(fc.tuple(fc.constantFrom(0, 0, 1, 3, 20), fc.boolean()), {
   maxLength: 9,
 });
 
-/** With `last`, a repayment is an extra one unless something is due. So it comes on the due day, or never. */
+/**
+ * With `last`, a repayment is an extra one unless something is due. So it comes on the due day, or
+ * never.
+ */
 function sentFor(
   { agreement }: Loan,
   asked: ReturnType<typeof askedOf>,
@@ -187,7 +191,8 @@ it('charges a borrower who was late nothing more once the instalments come as th
       return life;
     };
     const { charged } = caughtUp([]).amortization.lateness;
-    // Money that waits on the account would make a part of a repayment an extra one, which changes what is asked.
+    // Money that waits on the account would make a part of a repayment an extra one, which changes
+    // what is asked.
     const isExtra = loan.agreement.early === 'last' && caughtUp([]).current > 0n;
     const plain = ways.map(([days, isRepayment]) => [days, isRepayment && !isExtra] as const);
     const sent = sentFor(loan, askedOf(caughtUp([])), plain, today + 1);
@@ -196,7 +201,9 @@ it('charges a borrower who was late nothing more once the instalments come as th
   fc.assert(holds, RUNS);
 });
 
-/** Principal costs interest, and penalty interest once it is overdue. Unpaid interest costs nothing. */
+/**
+ * Principal costs interest, and penalty interest once it is overdue. Unpaid interest costs nothing.
+ */
 function hasMorePrincipal(one: Amortization, other: Amortization): boolean {
   const overdue = ({ due, owed }: Amortization) => due - owed.interest;
   return one.owed.principal > other.owed.principal || overdue(one) > overdue(other);
@@ -278,10 +285,12 @@ it('makes nothing due sooner by a holiday, a pause or a lower rate', () => {
     const conceded = new Life(loan, sentBy(loan, habit), rates).to(day);
     conceded.amortization.change(change);
     const [was, is] = [askedOf(new Life(loan, sentBy(loan, habit)).to(day)), askedOf(conceded)];
-    // A holiday joins periods. If the interest of each was rounded to nothing, their sum need not be.
+    // A holiday joins periods. If the interest of each was rounded to nothing, their sum need not
+    // be.
     const first = is.find(({ amount }) => amount > BigInt(change.holiday ?? 0));
     expect(first?.due ?? Infinity).toBeGreaterThanOrEqual(was[0]?.due ?? Infinity);
-    // A holiday's own interest is new, and has to be paid some time. Each instalment is rounded anew.
+    // A holiday's own interest is new, and has to be paid some time. Each instalment is rounded
+    // anew.
     const added = max(0n, sum(is) - sum(was)) + BigInt(is.length);
     const by = (rows: typeof is, until: Day) => sum(rows.filter(({ due }) => due <= until));
     for (const { due } of is) expect(by(is, due)).toBeLessThanOrEqual(by(was, due) + added);

@@ -10,15 +10,20 @@ import { totalOf } from './rows.ts';
 import { type Balance, balanceAfter, keptSizesOf, sizesOf } from './size.ts';
 
 /**
- * Computes the sizes of the instalments that are not yet due, ignoring prepayments. The first ones keep
- * the sizes in `kept`. A `wanted` size other than 0 is used for the rest if it fits the debt.
+ * Computes the sizes of the instalments that are not yet due, ignoring prepayments. The first ones
+ * keep the sizes in `kept`. A `wanted` size other than 0 is used for the rest if it fits the debt.
  */
 export function resize(loan: AmortizationState, wanted = 0n, kept: readonly bigint[] = []): void {
   const { schedule, interest } = loan;
   const { agreement, next, notDue: principal, isRescheduled: isSpread } = schedule;
   const { exact, timetable } = interest;
   const costs: bigint[] = [];
-  const start = { principal, waiting: interest.deferred, carried: interest.exactCarried, isSpread };
+  const start = {
+    principal,
+    deferred: interest.deferred,
+    carried: interest.exactCarried,
+    isSpread,
+  };
   let [from, soFar] = [loan.day, interest.unitCost];
   for (let i = next; i < agreement.count; i += 1) {
     const due = timetable.dueOf(i);
@@ -28,7 +33,7 @@ export function resize(loan: AmortizationState, wanted = 0n, kept: readonly bigi
     else {
       start.carried = exact.carried(principal * cost + start.carried);
       // An interest-only instalment takes the interest that new terms have deferred.
-      if (isSpread) start.waiting = 0n;
+      if (isSpread) start.deferred = 0n;
     }
     [from, soFar] = [due, 0n];
   }
@@ -42,20 +47,25 @@ export function resize(loan: AmortizationState, wanted = 0n, kept: readonly bigi
   schedule.sizes = [...Array<bigint>(agreement.count - sizes.length).fill(0n), ...sizes];
 }
 
-/** Sets the yearly interest rate, in millionths, from today on. Equal instalments are resized for it. */
+/**
+ * Sets the yearly interest rate, in millionths, from today on. Equal instalments are resized for
+ * it.
+ */
 export function changeRate(loan: AmortizationState, rate: number): void {
   const { agreement, next, sizes } = loan.schedule;
   const was = loan.interest.rate;
   loan.interest.rate = rate;
   if (rate === was || agreement.method !== 'equal-instalments' || next >= agreement.count) return;
   resize(loan);
-  // Late payments have grown the last instalment, and a lower rate must not bring that debt forward.
+  // Late payments have grown the last instalment, and a lower rate must not bring that debt
+  // forward.
   if (rate < was && loan.rules.rateCutNeverRaises) boundSizes(loan.schedule, sizes, min);
 }
 
 /**
  * Replans the due days, number and sizes of the remaining instalments by new terms. With
- * `keepsPrepayments` (rules version 3), prepayments still cover instalments unless `change` uses them up.
+ * `keepsPrepayments` (rules version 3), prepayments still cover instalments unless `change` uses
+ * them up.
  */
 export function reschedule(loan: AmortizationState, change: Change, keepsPrepayments: boolean) {
   const { schedule, interest } = loan;
@@ -104,13 +114,19 @@ export function reschedule(loan: AmortizationState, change: Change, keepsPrepaym
   if (onlyMoves && change.count === undefined) boundSizes(schedule, sizes, max);
 }
 
-/** Sets each future instalment, except the last, to the `min` or `max` of its new and its `old` size. */
+/**
+ * Sets each future instalment, except the last, to the `min` or `max` of its new and its `old`
+ * size.
+ */
 function boundSizes(schedule: InstalmentSchedule, old: readonly bigint[], pick: typeof min): void {
   const { next, agreement, sizes } = schedule;
   for (let i = next; i < agreement.count - 1; i += 1) sizes[i] = pick(sizes[i]!, old[i]!);
 }
 
-/** Moves the unpaid part of overdue instalments to the future ones. An instalment of today stays due. */
+/**
+ * Moves the unpaid part of overdue instalments to the future ones. An instalment of today stays
+ * due.
+ */
 function deferArrears(loan: AmortizationState, capitalises: boolean): void {
   for (const row of loan.schedule.dueRows) {
     if (row.due === loan.day) continue;
@@ -139,7 +155,10 @@ function coveredSizes(schedule: InstalmentSchedule): bigint[] {
   return sizes;
 }
 
-/** Deducts the principal prepaid from the end from the balloon, also from one that `sizedOver` implies. */
+/**
+ * Deducts the principal prepaid from the end from the balloon, also from one that `sizedOver`
+ * implies.
+ */
 function lowerBalloon(schedule: InstalmentSchedule): void {
   const { agreement, prepaid } = schedule;
   const { count, sizedOver, balloon } = agreement;

@@ -5,11 +5,14 @@ export interface Instalment {
   readonly due: Day;
   readonly principal: bigint;
   readonly interest: bigint;
-  /** This much of the two together is paid. */
+  /** Amount paid of the instalment, principal and interest together. */
   readonly paid: bigint;
 }
 
-/** The day, principal and interest are known once the instalment has fallen due. */
+/**
+ * An instalment's amounts and what is paid on it. `due`, `principal` and `interest` are set when it
+ * falls due.
+ */
 export interface Row {
   due: Day;
   hasLateFee: boolean;
@@ -26,7 +29,10 @@ export function isUnpaid(row: Row): boolean {
   return totalOf(row) > totalOf(row.paid);
 }
 
-/** Keeps what is paid on each of a loan's instalments. A row is made when it falls due or is paid ahead. */
+/**
+ * Sparse list of a loan's instalments by index. A row is created when its instalment falls due or
+ * is prepaid.
+ */
 export class Rows {
   readonly #rows: (Row | undefined)[] = [];
 
@@ -40,12 +46,12 @@ export class Rows {
     return this.#rows[index];
   }
 
-  /** Makes no row. */
+  /** Returns what is paid on an instalment, without creating its row. */
   paidOn(index: number): Readonly<Row['paid']> {
     return this.#rows[index]?.paid ?? { principal: 0n, interest: 0n };
   }
 
-  /** All of these must have fallen due. */
+  /** Returns the rows with the indexes [from, to). All of them must have fallen due. */
   slice(from: number, to: number): Row[] {
     return this.#rows.slice(from, to) as Row[];
   }
@@ -58,7 +64,10 @@ export class Rows {
     this.#rows.length = length;
   }
 
-  /** This instalment becomes the last one, and takes what was paid on later ones. */
+  /**
+   * Makes the instalment with index `last` the last one, and moves to it what was prepaid on later
+   * ones.
+   */
   endWith(last: number): void {
     const { paid } = this.at(last);
     for (const row of this.#rows.splice(last + 1)) {
@@ -68,8 +77,9 @@ export class Rows {
   }
 
   /**
-   * Early payments went to instalments whose final sizes were not known. One that falls due passes its
-   * surplus to the next, or takes what it lacks from later ones, the farthest first.
+   * Rebalances prepayments, which were allocated before the instalments' final sizes were known.
+   * The instalment that falls due with `size` passes any surplus to the next one, or takes its
+   * shortfall from later ones, last first.
    */
   fill(index: number, size: bigint): void {
     const { paid } = this.at(index);

@@ -1,5 +1,5 @@
-// A loan is recomputed from its first day on every read, so each past day must keep the rules by which
-// it was booked: version 1 (release 0.3.0), version 2 (release 0.4.0) or version 3.
+// A loan is recomputed from its first day on every read, so each past day must keep the rules by
+// which it was booked: version 1 (release 0.3.0), version 2 (release 0.4.0) or version 3.
 import type { Day } from '../basics/dates.ts';
 
 /** The business days on which an institution switched to each version of the loan rules. */
@@ -12,13 +12,20 @@ export interface RuleDates {
 
 /** The behaviours in which the versions of the loan rules differ, as they apply on one day. */
 export interface DayRules {
-  /** Version 2: instalments may rise by single minor units, if equal ones would leave a bad last one. */
+  /**
+   * Version 2: instalments may rise by single minor units, if equal ones would leave a bad last
+   * one.
+   */
   readonly instalmentsMayRise: boolean;
   /** Version 2: prepaid money moves between instalments, so that they are covered in order. */
   readonly prepaymentsMove: boolean;
-  /** Version 3: late charges are paid after the due instalments, not together with ordinary fees. */
+  /**
+   * Version 3: late charges are paid after the due instalments, not together with ordinary fees.
+   */
   readonly lateChargesPaidLast: boolean;
-  /** Version 3: money that paid late charges is reallocated to an instalment that becomes overdue. */
+  /**
+   * Version 3: money that paid late charges is reallocated to an instalment that becomes overdue.
+   */
   readonly lateChargesReclaimed: boolean;
   /** Version 3: after a rescheduling, prepayments still cover the instalments that they covered. */
   readonly newTermsKeepPrepayments: boolean;
@@ -59,7 +66,10 @@ export function rulesOn(
   };
 }
 
-/** Whether the institution has switched to loan rules version 3, so that new events are booked under it. */
+/**
+ * Whether the institution has switched to loan rules version 3, so that new events are booked under
+ * it.
+ */
 export function hasRulesV3({ rulesV3From }: RuleDates): boolean {
   return Number.isFinite(rulesV3From);
 }

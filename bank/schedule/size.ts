@@ -1,28 +1,41 @@
+// Computes the sizes of instalments. A "cost" is one period's interest on 1 minor unit of
+// principal, in fractions of a minor unit.
+
 import { max, min } from '../basics/bigint.ts';
 import { divide } from '../interest/accrual.ts';
 import type { Agreement } from './agreement.ts';
 import type { ExactInterest } from './exact.ts';
 
-/** An instalment is moved this often at most to bring the last one closer to the others. */
+/** Maximum number of adjustments to the equal instalment that bring the last one closer to it. */
 const MOVES_MAX = 3;
-/** The last instalment may differ from the others by one part in this many. */
+/**
+ * The last instalment may differ from the others by 1/20 (5 %). Beyond that, instalments rise
+ * instead of being equal.
+ */
 const LAST_WITHIN = 20n;
 
-/** A loan has this left to pay when a period begins. */
+/** What remains to be repaid of a loan at the start of a period. */
 export interface Balance {
   readonly principal: bigint;
-  /** This interest did not fit into earlier instalments. */
-  readonly waiting: bigint;
-  /** The rounding `carry` has left these parts. */
+  /** Interest deferred because it did not fit into earlier instalments, in minor units. */
+  readonly deferred: bigint;
+  /**
+   * Interest carried into this period, in fractions of a minor unit. 0 unless the rounding is
+   * `carry`.
+   */
   readonly carried: bigint;
-  /** After new terms, equal instalments are sized for these two as well, and not only for the principal. */
+  /**
+   * True after a rescheduling: equal instalments are then sized for deferred and carried interest
+   * too, not only principal.
+   */
   readonly isSpread?: boolean;
 }
 
 /**
- * Gives the instalments that repay a balance, the last one with the balloon. With equal principal,
- * interest is extra. `costs` says what a minor unit of principal costs in each period that has
- * principal. Without `mayRise` all but the last are equal, whatever that leaves for the last.
+ * Returns the sizes of the instalments that repay `balance`, the last one including the balloon.
+ * Under equal principal they exclude interest. `costs` has the interest on 1 minor unit for each
+ * period that repays principal. Without `mayRise`, all but the last are equal, however far off that
+ * leaves the last.
  */
 export function sizesOf(
   agreement: Agreement,
@@ -35,10 +48,10 @@ export function sizesOf(
   const { principal } = balance;
   const all = [...costs, ...Array<bigint>(Math.max(0, sizedOver - count)).fill(costs.at(-1)!)];
   const { each, last } = equalSizesOf(agreement, exact, balance, costs, all);
-  // Equal principal is repaid like a loan without interest.
+  // Equal principal is sized like an annuity without interest.
   const isLevel = method === 'equal-instalments';
-  const owed = isLevel ? balance : { principal, waiting: 0n, carried: 0n };
-  const balloon = min(agreement.balloon, principal + owed.waiting);
+  const owed = isLevel ? balance : { principal, deferred: 0n, carried: 0n };
+  const balloon = min(agreement.balloon, principal + owed.deferred);
   const sized = isLevel ? all : all.map(() => 0n);
   const excess = lastOf(exact, owed, sized.slice(0, costs.length), each) - balloon - each;
   const isFar = sizedOver > 0 ? excess < 0n : abs(excess) * LAST_WITHIN > each;
@@ -47,8 +60,9 @@ export function sizesOf(
 }
 
 /**
- * Gives the sizes with which the next instalment is the `wanted` one, unless that leaves a last one of
- * more than twice as much, or none. `bearing` is the principal that costs interest, overdue or not.
+ * Returns sizes that keep an imported loan's instalment at `wanted`. Returns null if that is 0, or
+ * would leave no last instalment or one over twice as large, balloon aside. `bearing` is all
+ * principal that accrues interest, overdue or not.
  */
 export function keptSizesOf(
   { method, balloon }: Agreement,
@@ -66,7 +80,11 @@ export function keptSizesOf(
   return fits ? [...Array<bigint>(costs.length - 1).fill(each), last] : null;
 }
 
-/** `all` has the costs of the periods over which the instalment is sized. */
+/**
+ * Returns the equal instalment and the last one. `costs` has the interest on 1 minor unit for each
+ * period of the loan, and `all` for each period over which the instalment is sized, which may be
+ * more.
+ */
 function equalSizesOf(
   agreement: Agreement,
   exact: ExactInterest,
@@ -84,9 +102,9 @@ function equalSizesOf(
     return { each, last: principal - min(principal, each * BigInt(costs.length - 1)) };
   }
   const { growth, sum, scale } = annuityOf(all, exact.unit);
-  const balance = whole.isSpread ? whole : { principal, waiting: 0n, carried: 0n };
-  // Interest that is owed already is paid with the first instalment, as if it were that period's.
-  const owed = (balance.waiting * exact.unit + balance.carried) * growth;
+  const balance = whole.isSpread ? whole : { principal, deferred: 0n, carried: 0n };
+  // Interest that is already owed is treated as interest of the first period.
+  const owed = (balance.deferred * exact.unit + balance.carried) * growth;
   const grown = principal * growth + owed / (exact.unit + all[0]!);
   let each = divide(max(0n, grown - balloon * scale), sum, rounding);
   const excessOf = (size: bigint) => lastOf(exact, balance, costs, size) - balloon - size;
@@ -102,8 +120,9 @@ function equalSizesOf(
 }
 
 /**
- * Over many periods, one minor unit in each instalment can outweigh the last one, so no single size
- * need fit. Here each is the largest that, if kept to the end, leaves the last at least as large.
+ * Returns instalments that rise slightly over time. Over many periods, 1 minor unit more in each
+ * instalment can outweigh the whole last one, so no equal size may fit. Each size is the largest
+ * that, if kept to the end, leaves the last instalment at least as large.
  */
 function risingSizesOf(
   exact: ExactInterest,
@@ -129,7 +148,10 @@ function risingSizesOf(
   return [...sizes, lastOf(exact, owed, [costs[count - 1]!], 0n)];
 }
 
-/** Gives the largest number that passes a test. `least` passes it, as do all up to the answer. */
+/**
+ * Returns the largest value that `passes`, by exponential search. All values from `least` up to it
+ * must pass.
+ */
 function largest(least: bigint, passes: (value: bigint) => boolean): bigint {
   let [found, step] = [least, 1n];
   for (; passes(found + step); step *= 2n) found += step;
@@ -138,14 +160,14 @@ function largest(least: bigint, passes: (value: bigint) => boolean): bigint {
 }
 
 /**
- * By the end of all periods one unit has grown to `growth / scale`, and one unit paid at the end of
- * each to `sum / scale`.
+ * Returns the annuity factors for periods with the interest rates `costs / unit`. By the end, 1 has
+ * compounded to `growth / scale`, and a payment of 1 at the end of each period to `sum / scale`.
  */
 function annuityOf(
   costs: readonly bigint[],
   unit: bigint,
 ): { growth: bigint; sum: bigint; scale: bigint } {
-  // The numbers grow with each period, so the fractions are reduced first.
+  // The numbers grow with each period, so reduce the fractions first.
   const common = [...new Set(costs)].reduce(gcd, unit);
   const below = unit / common;
   let [growth, sum, scale] = [1n, 0n, 1n];
@@ -158,33 +180,36 @@ function annuityOf(
   return { growth, sum, scale };
 }
 
-/** Gives the last instalment if all others have this size and are paid on their due days. */
+/** Returns the last instalment, if all earlier ones have `size` and are paid on their due days. */
 function lastOf(
   exact: ExactInterest,
   balance: Balance,
   costs: readonly bigint[],
   size: bigint,
 ): bigint {
-  const { principal, waiting, carried } = balanceAfter(exact, balance, costs.slice(0, -1), size);
-  return principal + waiting + exact.round(principal * costs.at(-1)! + carried);
+  const { principal, deferred, carried } = balanceAfter(exact, balance, costs.slice(0, -1), size);
+  return principal + deferred + exact.round(principal * costs.at(-1)! + carried);
 }
 
-/** Gives what is left after instalments of this size in periods with these costs. */
+/**
+ * Returns the debt left after paying `size` in each period. `costs` has each period's interest on 1
+ * minor unit.
+ */
 export function balanceAfter(
   exact: ExactInterest,
-  { principal, waiting, carried }: Balance,
+  { principal, deferred, carried }: Balance,
   costs: readonly bigint[],
   size: bigint,
 ): Balance {
   for (const cost of costs) {
     const parts = principal * cost + carried;
     carried = exact.carried(parts);
-    waiting += exact.round(parts);
-    const interest = min(waiting, size);
-    waiting -= interest;
+    deferred += exact.round(parts);
+    const interest = min(deferred, size);
+    deferred -= interest;
     principal -= min(principal, size - interest);
   }
-  return { principal, waiting, carried };
+  return { principal, deferred, carried };
 }
 
 function abs(value: bigint): bigint {

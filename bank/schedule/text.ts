@@ -1,4 +1,5 @@
-// Commands and the service Bank read and write these parts of an agreement in the same words.
+// Parses and formats fields of a loan's agreement, so that the commands and the `Bank` service use
+// the same words.
 
 import { BankError } from '../basics/error.ts';
 import { DAY_COUNTS, type DayCount, dayCountName } from '../interest/day-count.ts';
@@ -7,7 +8,10 @@ import { ROUNDINGS, type Rounding } from '../interest/terms.ts';
 
 type Every = Pick<Timing, 'every' | 'step'>;
 
-/** Bimonthly is missing, because it may mean twice a month. */
+/**
+ * Words for payment frequencies, each with its short form. "Bimonthly" is left out because it is
+ * ambiguous.
+ */
 const FREQUENCIES: readonly (readonly [RegExp, string])[] = [
   [/^(daily|täglich)$/, '1d'],
   [/^(w|week(ly)?|wöchentlich|按周)$/, '1w'],
@@ -18,7 +22,10 @@ const FREQUENCIES: readonly (readonly [RegExp, string])[] = [
   [/^(y|1 ?y(ear)?|(year|annual)(ly)?|jährlich|按年)$/, '12m'],
 ];
 
-/** Reads `1m`, `14d` or `quarterly`. The agreement checks the range. */
+/**
+ * Parses a payment frequency such as `1m`, `14d` or `quarterly`. `assertAgreement` checks its range
+ * later.
+ */
 export function parseEvery(field: string, text: string): Every {
   const given = text.normalize('NFKC').trim().toLowerCase();
   const plain = FREQUENCIES.find(([words]) => words.test(given))?.[1] ?? given;

@@ -2,13 +2,16 @@ import type { Day } from '../basics/dates.ts';
 import { dueDay, indexOn, periodAt, type Timing } from '../interest/periods.ts';
 import type { ExactInterest } from './exact.ts';
 
-/** Says when a loan's instalments are due, and what the days between them cost. New terms change both. */
+/** An instalment loan's due days and interest-free pauses. New terms can change both. */
 export class Timetable {
-  /** The due days of the instalments from the index `base` on. */
+  /**
+   * Defines the due days of the instalments from index `base` on. Earlier ones precede the last
+   * rescheduling.
+   */
   timing: Timing;
   base = 0;
   readonly #exact: ExactInterest;
-  /** The days from the first of each pair until before the second cost nothing. */
+  /** Ranges of days [from, end) on which no interest accrues. */
   readonly #pauses: [Day, Day][] = [];
 
   constructor(timing: Timing, exact: ExactInterest) {
@@ -28,7 +31,10 @@ export class Timetable {
     return this.#pauses.some(([from, end]) => from <= day && day < end);
   }
 
-  /** One minor unit costs this many parts at this rate, from one day until before the other. */
+  /**
+   * Returns the interest on 1 minor unit for the days [from, to), less pauses, in fractions of a
+   * minor unit. `rate` is in millionths a year, and `index` is the period in which `from` lies.
+   */
   costOf(rate: number, from: Day, to: Day, index: number = indexOn(this.timing, from)): bigint {
     let cost = 0n;
     for (let day = from, period = periodAt(this.timing, index); day < to; ) {

@@ -6,7 +6,10 @@ import type { Instalment } from '../rows.ts';
 
 const FOLDER = new URL('../../../../shared/vectors/loans/', import.meta.url);
 
-/** Most of these loans are from the tests of Apache Fineract. The README beside them has the format. */
+/**
+ * A test vector: a loan's terms, events and expected amounts, mostly from the tests of Apache
+ * Fineract. The README beside the vectors has the format.
+ */
 export interface PublishedLoan {
   readonly name: string;
   readonly terms: {
@@ -48,7 +51,7 @@ export function scheduleIn({ terms }: PublishedLoan): NewSchedule {
   return { count, every: everyMonths ?? everyDays!, step, interestOnly, sizedOver };
 }
 
-/** Gives all figures that a step may expect, in its form. */
+/** Returns all amounts that a test vector can expect, in the vector's format. */
 export function figuresOf(
   schedule: readonly Instalment[],
   payments: readonly { day: number; amount: bigint; principal: bigint; interest: bigint }[],
