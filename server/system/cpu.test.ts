@@ -53,12 +53,12 @@ it("compares the host's load with the host's cores", () => {
 it.each([
   ['1.50', false],
   ['35.00', true],
-])('takes a pressure of %s percent in a confined group as crowded: %s', (percent, isCrowded) => {
+])('takes a pressure of %s percent in a confined cgroup as contended: %s', (percent, isCrowded) => {
   const files = { 'a/cpu.pressure': `some avg10=${percent} avg60=0.00 avg300=0.00 total=9\n` };
   expect(cpuOf('0::/a\n', files, { allowedCores: 2 }).isCrowded(0)).toBe(isCrowded);
 });
 
-it('is crowded for 2 s after it was throttled, where the kernel has no pressure figures', () => {
+it('is contended for 2 s after it was throttled, where the kernel reports no pressure', () => {
   const files = v1Quota(200_000);
   const cpu = cpuOf(V1, files);
   const at = (nowMs: number, throttled: number) => {

@@ -24,7 +24,7 @@ function machine() {
   return { clocks, trueMs, levels, guard, errorAt };
 }
 
-it('counts on through far jumps, and tells of their start and end', () => {
+it('ignores large jumps, and logs their start and end', () => {
   const { errorAt, levels, guard } = machine();
   expect([LIMIT_MS + 1, 365 * DAY_MS, DAY_MS, DAY_MS].map(errorAt)).toEqual([0, 0, 0, 0]);
   expect(guard.ignoredMs).toBe(DAY_MS);

@@ -46,7 +46,7 @@ it('counts the same refusal into one line a second', async () => {
   expect((await stored(folder, 'refusals')).map(({ count }) => count)).toEqual([1_000, 500]);
 });
 
-it("keeps room for others in one caller's flood", async () => {
+it("still records other callers during one caller's flood", async () => {
   const { log, folder } = openLog();
   for (let i = 0; i < 1_000; i += 1) log.note(record({ call: `Call${i}` }));
   log.note(record({ who: 'cert:bob' }));
@@ -86,7 +86,7 @@ it('refuses writes while it fails, and recovers without being asked', async () =
   expect(await stored(folder, 'refusals')).toMatchObject([{ call: 'Seal', count: 2 }]);
 });
 
-it('tells how full it is, also after files were archived', async () => {
+it('reports how full it is, also after files were archived', async () => {
   vi.useFakeTimers();
   const { log, folder } = openLog();
   await log.write(record());
@@ -97,7 +97,7 @@ it('tells how full it is, also after files were archived', async () => {
   }
 });
 
-it('pushes back on a writer and a reader, but still serves others and tells its heads', async () => {
+it('applies backpressure to a writer and a reader, but still serves others and reports its heads', async () => {
   const { log } = openLog();
   const writes = Array.from({ length: 1_024 }, () => log.write(record()));
   writes.push(log.write(record({ who: 'cert:bob' })));

@@ -63,7 +63,7 @@ it('deletes only files that are stored, and none that a verifier needs', async (
   expect((await check()).findings).toEqual([]);
 });
 
-it('does not call a file finished that it goes on with after a crash', async () => {
+it('does not list a file as finished that it appends to after a crash', async () => {
   const { folder, open } = await chainOf(1);
   appendFileSync(segmentPath(folder, 2), '{"line":2,');
   expect(await open().trim('')).toEqual([]);
@@ -84,7 +84,7 @@ it.each([
   expect(await check()).toMatchObject({ lastLine: lines, findings: [] });
 });
 
-it('goes on after a damaged last line, and leaves it to be found', async () => {
+it('continues after a corrupt last line, and leaves it for the verifier', async () => {
   const { folder, open, check } = await chainOf(1);
   appendFileSync(segmentPath(folder, 1), '\0\0\0\n');
   await add(open());

@@ -10,7 +10,7 @@ function flood(shares: LogShares, name: string, isStaff = false): number {
   return written;
 }
 
-it('gives each name half of what is left, a little to one that comes late, and the end only to staff', () => {
+it('gives each name half of what is left, a little to a latecomer, and the reserve only to staff', () => {
   const shares = new LogShares();
   expect(['a', 'b', 'c', 'd'].map((name) => flood(shares, name))).toEqual([512, 256, 128, 1]);
   expect(shares.refusalOf('d', false)).toContain('reserved for administration');
@@ -20,7 +20,7 @@ it('gives each name half of what is left, a little to one that comes late, and t
   expect(shares.refusalOf('administrator', true)).toBeNull();
 });
 
-it('warns before a name is refused, and gives room back once files are archived', () => {
+it('warns before a name is refused, and frees quota once files are archived', () => {
   const shares = new LogShares();
   shares.add('a', 448 * MIB);
   expect(shares.usedRatio).toBeGreaterThan(0.75);
@@ -30,7 +30,7 @@ it('warns before a name is refused, and gives room back once files are archived'
   expect(flood(shares, 'a')).toBe(256);
 });
 
-it('gives a name a new share at each start, but the end of the log only if it is staff', () => {
+it('gives a name a new quota at each start, but the reserve only if it is staff', () => {
   const afterStarts = (isStaff: boolean): LogShares => {
     let shares = new LogShares();
     for (let starts = 0, used = 0; starts < 11; starts += 1) {

@@ -30,7 +30,7 @@ const failing = (server: number, error: Error): Source => ({
   page: () => Promise.reject(error),
 });
 
-it('says what no other server has noted, whatever a server notes of itself', async () => {
+it('reports what no peer has witnessed, whatever a server records of itself', async () => {
   const { one, sources } = await twoServers();
   await one.log.keepHead('calls', 1, (await one.log.heads()).calls);
   const { sound, chains } = await verifyAccessLogs(sources);
@@ -59,7 +59,7 @@ it.each<[string, (lines: string[]) => string[], string[]]>([
   expect(await found()).toEqual(expected);
 });
 
-it('finds a deleted log, also after a new one has outgrown it and was noted', async () => {
+it('finds a deleted log, also after a new one has outgrown it and was witnessed', async () => {
   const { one, two, found } = await twoServers();
   rmSync(join(one.folder, 'access-log'), { recursive: true });
   expect(await found()).toEqual(['log_deleted 1']);
@@ -69,13 +69,13 @@ it('finds a deleted log, also after a new one has outgrown it and was noted', as
   expect(await found()).toEqual(['chain_rewritten 1']);
 });
 
-it('finds a note that was removed', async () => {
+it('finds that a witnessed head was removed', async () => {
   const { two, found } = await twoServers();
   editLines(firstFile(two.folder, 'noted-calls'), (lines) => lines.toSpliced(1, 1));
   expect(await found()).toEqual(['lines_missing 2']);
 });
 
-it('excuses an older release only if no log was ever noted of it', async () => {
+it('excuses an older release only if no log of it was ever witnessed', async () => {
   const { sources } = await twoServers();
   const withWitness = (source: Source) => verifyAccessLogs([sources[1], source]);
   expect(await withWitness(failing(3, new NoAccessLog()))).toMatchObject({

@@ -26,7 +26,7 @@ async function answer(line: bigint, digit: string, serverId = 2) {
   });
 }
 
-it('notes each new head once, and keeps the earlier ones', async () => {
+it('records each new head once, and keeps the earlier ones', async () => {
   const answers = [answer(5n, 'a'), answer(5n, 'a'), answer(5n, 'b'), answer(5n, 'b')];
   const { witness, folder } = witnessOf(() => answers.shift()!);
   while (answers.length > 0) await witness.round();
@@ -36,7 +36,7 @@ it('notes each new head once, and keeps the earlier ones', async () => {
   ]);
 });
 
-it('asks each minute until it is closed', async () => {
+it('polls each minute until it is closed', async () => {
   const ask = vi.fn(() => answer(0n, '0'));
   const { witness } = witnessOf(ask);
   await vi.advanceTimersByTimeAsync(180_000);

@@ -27,7 +27,7 @@ describe('a cluster that began without rights', () => {
   });
   afterAll(() => cluster.remove());
 
-  it('lets every common name do all, and no mere token', async () => {
+  it('gives every common name all rights, and a token alone none', async () => {
     await read(await cluster.as('cert:any'));
     await expect(read(await cluster.as('token:any'))).rejects.toThrow(
       'only once rights are in force',
@@ -53,7 +53,7 @@ describe('a cluster that began without rights', () => {
     await expect(read(user)).rejects.toThrow(refused);
   });
 
-  it('puts them in force only when nobody can get round them, or be locked out', async () => {
+  it('enforces rights only when nobody can bypass them or be locked out', async () => {
     await expect(enable()).rejects.toThrow(
       /server 1 speaks plaintext.*server 1 names no administrator/,
     );
@@ -130,7 +130,7 @@ describe('a cluster that began without rights', () => {
     await approve(ROOT, 2);
   });
 
-  it('holds back whatever gives a server more books or changes what commits survive', async () => {
+  it('needs approval for whatever gives a server more books or changes the commit rule', async () => {
     const ops = await cluster.as('cert:ops');
     const { moveUnit, placeUnit, balanceUnits, setKeepers, survive } = Cluster.method;
     for (const ask of [
@@ -162,7 +162,7 @@ describe('a cluster that began without rights', () => {
     for (const { number } of waiting) await ops.call(method.reject, { number });
   });
 
-  it('holds changes of servers back, and lets one that fails wait on', async () => {
+  it('needs approval for membership changes, and keeps a failed one waiting', async () => {
     const ops = await cluster.as('cert:ops');
     const server = {
       id: 2,
@@ -233,7 +233,7 @@ it('keeps one of two administrators who revoke each other at once, on two server
   expect(names.filter((name) => grants.some((one) => one.name === name))).toEqual(winners);
 });
 
-it("drops a revoked administrator's request, and keeps that of one who has left the setting", async () => {
+it("drops a revoked administrator's request, but not that of one removed from the configuration", async () => {
   const cluster = await GuardedCluster.start(1, { administrators: [ROOT, BOB, 'cert:set'] });
   onTestFinished(() => cluster.remove());
   for (const name of [BOB, 'cert:ann', 'cert:granted']) await cluster.grant(name, 'administrator');

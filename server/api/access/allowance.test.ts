@@ -14,8 +14,8 @@ function call(allowance: Allowance, transfers: number): boolean {
   return true;
 }
 
-describe('an allowance of 100 transfers a second', () => {
-  it('saves up one second, and no more', () => {
+describe('a rate limit of 100 transfers a second', () => {
+  it('allows a burst of one second, and no more', () => {
     const allowance = new Allowance('cert:a', () => 100);
     const burst = () => Array.from({ length: 500 }).filter(() => call(allowance, 1)).length;
     expect(burst()).toBe(100);
@@ -25,7 +25,7 @@ describe('an allowance of 100 transfers a second', () => {
     expect(burst()).toBe(100);
   });
 
-  it('lets a larger request begin, and the next when that is earned', () => {
+  it('lets a larger request begin, and the next once the debt is paid off', () => {
     const allowance = new Allowance('cert:a', () => 100);
     expect(call(allowance, 1_000)).toBe(true);
     vi.advanceTimersByTime(9_000);
@@ -34,7 +34,7 @@ describe('an allowance of 100 transfers a second', () => {
     expect(call(allowance, 1_000)).toBe(true);
   });
 
-  it('serves streams in their order beside a flood of calls, but none that has left', () => {
+  it('serves streams in order despite a flood of calls, but none that was cancelled', () => {
     const allowance = new Allowance('cert:a', () => 100);
     call(allowance, 100);
     const gone: string[] = [];

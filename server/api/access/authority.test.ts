@@ -6,7 +6,7 @@ import { GuardedCluster, u128 } from './testing/cluster.ts';
 
 const patiently = { timeout: 30_000 };
 
-it('lets a revoke count on all servers, also on one that was away and comes back alone', async () => {
+it('applies a revocation on all servers, also on one that was down and restarts alone', async () => {
   const cluster = await GuardedCluster.start(3);
   onTestFinished(() => cluster.remove());
   const watchAt = async (server: number) => {
@@ -38,7 +38,7 @@ it('lets a revoke count on all servers, also on one that was away and comes back
   expect(await firstAt(3)).toBe('PERMISSION_DENIED');
 });
 
-it('gives no role on a server that was removed, which hears of no further revoke', async () => {
+it('grants no role on a removed server, which gets no further revocations', async () => {
   const cluster = await GuardedCluster.start(3);
   onTestFinished(() => cluster.remove());
   for (const role of ['operator', 'writer'] as const) {

@@ -114,7 +114,7 @@ it.each([
   { first: 30, to: 3, anyOrder: false },
   { first: 40, to: 99, anyOrder: false },
 ])(
-  'names the message that reaches outside, and claims no more than is true: %o',
+  'names the message that is out of scope, and claims no more than is true: %o',
   async ({ first, to, anyOrder }) => {
     await cluster.grant('cert:shop', 'writer', { codes: [{ first: 1, last: 1 }] });
     const stream = (await cluster.as('cert:shop')).open(method.submitTransfers);
@@ -130,7 +130,7 @@ it.each([
   },
 );
 
-it('counts each bundled message as a request, and lets one with an unknown ledger fail alone', async () => {
+it('counts each coalesced message as a request, and lets one with an unknown ledger fail alone', async () => {
   const creating = vi.spyOn(UnitGateway.prototype, 'createTransfers');
   onTestFinished(() => creating.mockRestore());
   await bank.call(method.createTransfers, { transfers: [payment(100)] });

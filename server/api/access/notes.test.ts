@@ -14,7 +14,7 @@ const { ERASED, ALREADY_ERASED, NOT_FOUND } = ErasureStatus;
 
 // Each step builds on those before it. Transfers 1 and 4 are between accounts of code 1, transfer 2
 // between those of code 2, and transfer 3 in another ledger.
-describe('notes under rights', () => {
+describe('transfer notes with access control', () => {
   let cluster: GuardedCluster;
   const ids = [1, 2, 3, 4].map(u128);
   const erase = async (name: string, ...numbers: number[]) => {

@@ -173,7 +173,7 @@ it.each(['root', 'cert:root', 'local'])(
   },
 );
 
-it('has nobody for a method without a row', () => {
+it('denies a method without a rule to everybody', () => {
   expect(ruleOf('/evenkeel.v1.Ledger/DeleteAccounts').who).toEqual([]);
 });
 

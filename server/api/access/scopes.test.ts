@@ -145,7 +145,7 @@ describe.each(['cert:cards', 'token:cards', 'local'])(
       await cards.call(method.createAccounts, { accounts: [account(card)] });
     });
 
-    it("finds accounts outside as little as those that don't exist", async () => {
+    it('treats accounts outside its scope as nonexistent', async () => {
       const found = await cards.call(method.lookupAccounts, {
         ids: ACCOUNTS.map(({ id }) => u128(id)),
       });

@@ -53,7 +53,7 @@ beforeAll(async () => {
 afterAll(() => cluster.remove());
 
 describe('event streams', () => {
-  it('are all for a name that is alone, and given up to another until both have as many', async () => {
+  it('all go to a lone caller, which gives them up to another until both have as many', async () => {
     await cluster.grant('cert:late', 'reader');
     const late = await cluster.as('cert:late');
     const many = (user: TestUser, length: number) =>

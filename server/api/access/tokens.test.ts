@@ -85,12 +85,12 @@ it('skips the keys that it cannot use', async () => {
   expect((await check(await other.sign('bob'))).name).toBe('token:bob');
 });
 
-it('allows for clocks that differ', async () => {
+it('allows for clock skew', async () => {
   const token = await provider.sign('alice', { exp: inSeconds(-5), nbf: inSeconds(55) });
   expect((await check(token)).name).toBe('token:alice');
 });
 
-it('follows a change of keys, and forgets tokens of a key that has left', async () => {
+it('follows a key rotation, and forgets the tokens of a withdrawn key', async () => {
   const [before, after] = [await provider.sign('alice'), await other.sign('bob')];
   writeKeys(file, provider, other);
   await keys.look();
@@ -116,7 +116,7 @@ it.each([
   await expect(TokenKeys.open(file, () => {})).rejects.toMatchObject({ code: 'bad_config' });
 });
 
-it('pushes a flood of new tokens back, and lets known ones pass it', async () => {
+it('applies backpressure to a flood of new tokens, and lets cached ones pass', async () => {
   const known = await check(await provider.sign('alice'));
   const flood = Array.from({ length: TOKEN_CHECKS_WAITING_MAX + 1 }, (_, i) => check(`${i}`));
   const ends = await Promise.allSettled([...flood, check(known.text)]);

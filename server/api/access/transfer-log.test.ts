@@ -47,7 +47,7 @@ function writeOff() {
   return records;
 }
 
-it('books nothing and writes no outcome for a caller without room in the log', async () => {
+it('books nothing and writes no outcome for a caller over its quota of the log', async () => {
   const records = writeOff();
   const asked: string[] = [];
   const writeLine = async (_: string, outcome: string) => {
@@ -64,7 +64,7 @@ it('books nothing and writes no outcome for a caller without room in the log', a
 });
 
 it.each(['cancelled', 'unavailable'] as const)(
-  'logs the results that a bundle had before it was %s',
+  'logs the results that a coalesced request had before it was %s',
   async (ending) => {
     const outcomes: string[] = [];
     const writeLine = async (_: string, outcome: string) => void outcomes.push(outcome);

@@ -20,7 +20,7 @@ function ask(what: unknown) {
   return { answer: answer.catch(String), leave: () => leaving.abort('left') };
 }
 
-it('finishes work that outlasts every single try, and keeps no result', async () => {
+it('finishes work that outlasts every single attempt, and caches no result', async () => {
   for (let i = 0; i < 5; i += 1) {
     ask('a').leave();
     vi.advanceTimersByTime(RETRY_AWAITED_MS - 1);
@@ -36,7 +36,7 @@ it('finishes work that outlasts every single try, and keeps no result', async ()
   expect(await later.answer).toBe('refused');
 });
 
-it('ends work that nobody comes back for, and at once if there is too much', () => {
+it('aborts work that no retry joins, and at once if too much is in progress', () => {
   for (let i = 0; i <= TRIES_KEPT_MAX; i += 1) ask(i).leave();
   expect(begun.findIndex(({ ended }) => ended.aborted)).toBe(TRIES_KEPT_MAX);
   vi.advanceTimersByTime(RETRY_AWAITED_MS);

@@ -87,7 +87,7 @@ it('gives the page to anybody over TLS, and nothing of the cluster without a nam
   );
 });
 
-it('gives the history to whoever may see the figures, and refuses a malformed time', async () => {
+it('gives the history to whoever may see the metrics, and refuses a malformed time', async () => {
   const history = 'Console/GetHistory';
   expect((await call(history)).text).toMatch(/^401 /);
   expect((await call(history, holding('guest'))).text).toMatch(/^200 .*"changes":\[{"atMs":\d+/);

@@ -13,7 +13,7 @@ interface Second {
   readonly hears?: readonly number[];
   readonly leader?: number;
   readonly term?: number;
-  /** The replica applies so many transfers in this second. */
+  /** Number of transfers that the replica applies in this second. */
   readonly transfers?: number;
 }
 
@@ -73,7 +73,7 @@ const newsIn = ({ news }: Past) =>
 const ratesIn = (samples: Past['hour']) => samples.map((one) => one.transfersPerSecond);
 const wholeOf = ({ recorder }: Server) => JSON.parse(recorder.answer(0)) as HistoryAnswer;
 
-it('tells a new page of a lost leader and of its load, though that server has restarted', () => {
+it('shows a new page a lost leader and its load, although that server has restarted', () => {
   const others = [2, 3].map((id) =>
     new Server(id)
       .run(0, 10)
@@ -100,7 +100,7 @@ it('tells a new page of a lost leader and of its load, though that server has re
   expect(past.recent.at(-1)!.writeTimes).toEqual([0, 3]);
 });
 
-it('tells of an outage and of its end', () => {
+it('reports an outage and its end', () => {
   const alone = new Server(3)
     .run(0, 4)
     .run(5, 9, { hears: [], leader: 0, transfers: 0 })

@@ -11,7 +11,7 @@ const never = () => new Promise<never>(() => {});
 afterEach(() => vi.restoreAllMocks());
 afterAll(() => thread.close());
 
-it('answers the questions of each job from its own caller', async () => {
+it("routes each job's requests to its own caller", async () => {
   const times = (factor: number) =>
     thread.run('ask', 7, { answer: async (asked: number) => asked * factor });
   expect(await Promise.all([times(2), times(3)])).toEqual([14, 21]);

@@ -81,7 +81,7 @@ async function get(port: number, path: string): Promise<[number, string]> {
   return [response.status, await response.text()];
 }
 
-it('a scrape that fails is told to the server, and only that it failed to the scraper', async () => {
+it('a failed scrape is reported to the server in detail, and to the scraper without', async () => {
   const defects: unknown[] = [];
   const port = await serve({
     scrape: () => Promise.reject(new Error('secret')),
@@ -117,7 +117,7 @@ it('a probe is answered while scrapers hold all connections, and the oldest give
   expect(scrapers.filter(({ closed }) => closed)).toHaveLength(1);
 });
 
-it('a connection that asks on without its answers is closed', async () => {
+it('a connection that pipelines too many requests is closed', async () => {
   let scrapes = 0;
   const port = await serve({ scrape: () => new Promise(() => (scrapes += 1)) });
   const scraper = connect(port, '127.0.0.1').resume();

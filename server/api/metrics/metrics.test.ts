@@ -83,7 +83,7 @@ async function samples(): Promise<string[]> {
   return (await metricsText(FIGURES)).split('\n').filter((line) => /^[a-z]/.test(line));
 }
 
-it('a scrape tells of units, and of money on its way where the unit is led', async () => {
+it("a scrape reports units, and open crossings on the unit's leader", async () => {
   const units = (await samples()).filter((line) => line.startsWith('evenkeel_unit'));
   expect(units.filter((line) => /leader|differ|crossing|transfers/.test(line))).toEqual([
     'evenkeel_unit_leader{unit="1"} 1',
@@ -97,7 +97,7 @@ it('a scrape tells of units, and of money on its way where the unit is led', asy
   ]);
 });
 
-it('and of the server itself', async () => {
+it('a scrape reports the server itself', async () => {
   const own = (await samples()).filter((line) => !/^evenkeel_unit|^process|_duration_/.test(line));
   expect(own).toEqual([
     'evenkeel_corruptions_total{files="books"} 2',
@@ -160,13 +160,13 @@ it('a histogram counts each duration in all buckets from its own on', async () =
   );
 });
 
-it('counters, and they alone, are named so', () => {
+it('counters, and only counters, end in _total', () => {
   for (const [name, { type }] of Object.entries(METRICS)) {
     expect([name, type === 'counter']).toEqual([name, name.endsWith('_total')]);
   }
 });
 
-it('the alarms that operators are given ask for metrics and labels that there are', async () => {
+it('the shipped alerts use only metrics and labels that exist', async () => {
   const file = new URL('../../../docs/prometheus-rules.yml', import.meta.url);
   const rules = readFileSync(file, 'utf8').matchAll(/^ +expr: (.*)$/gm);
   const known = await samples();

@@ -725,7 +725,7 @@ function testFile(alarm: string, { series, at, interval = INTERVAL, sounds }: Sc
   };
 }
 
-it('each alarm is known to sound, and to be silent', () => {
+it('each alert has a case in which it fires, and one in which it does not', () => {
   const alarms = [...readFileSync(RULES, 'utf8').matchAll(/- alert: (\w+)/g)].map(
     ([, name]) => name,
   );

@@ -52,7 +52,7 @@ it('a certificate or a token without any role reads metrics, also twice on a con
   agent.destroy();
 });
 
-it('others are told why they get no metrics, and the access log hears of it', async () => {
+it('other callers are told why they get no metrics, and the access log records it', async () => {
   const stranger = pemOf(issueClient(issueCa('other CA'), 'prometheus'));
   const expired = pemOf(issueClient(cluster.pki.ca, 'prometheus', PAST));
   expect(await ask('/metrics')).toMatch(/^401 unauthenticated: no certificate was shown/);

@@ -103,7 +103,7 @@ async function settled(read: () => number): Promise<number> {
 }
 
 describe('an export by gRPC', () => {
-  it('makes no more than its reader takes, and ends with it', async () => {
+  it('produces no more than its reader takes, and ends with it', async () => {
     const pieces = calls.export(address, ALL, leave);
     expect((await pieces.next()).value?.bytes.length).toBe(PIECE_BYTES);
     const ahead = await settled(() => audit.made);
@@ -115,7 +115,7 @@ describe('an export by gRPC', () => {
     await until(() => audit.closed === 1);
   });
 
-  it.each([1, 3])('is closed once if its caller leaves while piece %i is made', async (piece) => {
+  it.each([1, 3])('is closed once if its caller disconnects while chunk %i is produced', async (piece) => {
     audit.slowPiece = piece;
     const leaving = new AbortController();
     const reading = Array.fromAsync(calls.export(address, ALL, leaving.signal));
@@ -126,7 +126,7 @@ describe('an export by gRPC', () => {
     expect([await settled(() => audit.closed), audit.made]).toEqual([1, piece]);
   });
 
-  it('gives each piece, and then ends', async () => {
+  it('sends each chunk, and then ends', async () => {
     audit.pieces = 5;
     const paths: string[] = [];
     for await (const { path } of calls.export(address, ALL, leave)) paths.push(path);
@@ -146,7 +146,7 @@ describe('an export by gRPC', () => {
     for (const one of [...others, next]) await one.return(undefined);
   });
 
-  it('seals what came until now, and until a time that is over', async () => {
+  it('seals first for an export up to now, or up to a past time', async () => {
     audit.pieces = 0;
     await calls.export(address, { ...ALL, to: null }, leave).next();
     // The bundle ends with its checkpoint, which may cover later epochs than the one sealed for it.

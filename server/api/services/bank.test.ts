@@ -16,7 +16,7 @@ function relayed(...refusals: readonly unknown[]) {
   return eventsOfHolder({ call }, NO_COPY, { request: Buffer.alloc(0), ledgers: [978] });
 }
 
-it('keeps its own refusal if no holder answers', async () => {
+it('keeps its own refusal if no server with a replica answers', async () => {
   expect(await relayed(new Error('down'), NO_COPY)).toBe(NO_COPY);
 });
 
@@ -31,7 +31,7 @@ it.each([
   [[], []],
   [['LookupAccounts'], []],
   [['CreateAccounts'], ['1']],
-])('a refusal after the steps %o has the trailer of a part done %o', async (steps, trailer) => {
+])('a refusal after the steps %o has the partly-done trailer %o', async (steps, trailer) => {
   const refusal = toCallStatus(new EvenkeelError('unknown_ledger', 'no such ledger'));
   const handlerOf: BankDeps['handlerOf'] = (method) => (_, reply) =>
     method.name === 'CreateTransfers' ? reply(refusal) : reply(null, Buffer.alloc(0));

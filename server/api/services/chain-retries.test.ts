@@ -34,7 +34,7 @@ function retry() {
   return { handle, statuses, cancel, found: lookUp.mock.calls[0]![2] };
 }
 
-it('waits for a slow unit, and confirms no member that it lacks', () => {
+it('waits for a slow unit, and confirms no member that is missing', () => {
   const { statuses, found } = retry();
   vi.runAllTimers();
   expect(statuses).toEqual([]);

@@ -22,8 +22,8 @@ function impatient(): typeof SERVER_OPTIONS {
 }
 
 /**
- * Stands between client and server, and can cut the line without a word: both ends stay open, and
- * nothing passes.
+ * A TCP proxy between client and server that can silently sever the connection: both ends stay open,
+ * and nothing passes.
  */
 async function line(address: string): Promise<{ address: string; cut: () => void }> {
   const sockets: Socket[] = [];
@@ -48,7 +48,7 @@ async function line(address: string): Promise<{ address: string; cut: () => void
   };
 }
 
-it('watchers whose line was cut without a word give their places to others', async () => {
+it('watchers whose connection was silently lost free their slots for others', async () => {
   const server = await new Harness(impatient()).start();
   onTestFinished(() => server.stop());
   const { address, cut } = await line(server.address);
@@ -69,7 +69,7 @@ it('watchers whose line was cut without a word give their places to others', asy
   expect(watch.events).toHaveLength(1);
 });
 
-it('a connection that was cut with answers on their way is closed all the same', async () => {
+it('a connection that was lost with responses in flight is still closed', async () => {
   const server = await new Harness(impatient(), { lookMs: 10 }).start();
   onTestFinished(() => server.stop());
   await server.call('Ledger/CreateAccounts', { accounts: [account(1), account(2)] });

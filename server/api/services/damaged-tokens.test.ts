@@ -64,8 +64,8 @@ const CALLS: Readonly<Record<string, Call>> = {
   },
 };
 
-describe.each(Object.entries(CALLS))('the token that %s gives', (_, call) => {
-  it('leads on, and is refused with any bit changed, and cut anywhere', async () => {
+describe.each(Object.entries(CALLS))('the page token that %s returns', (_, call) => {
+  it('leads to the next page, and is refused if any bit is flipped or it is truncated', async () => {
     const token = await call(FIRST);
     expect(token.length).toBeGreaterThan(0);
     expect(await call(token)).not.toEqual(token);

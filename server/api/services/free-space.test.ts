@@ -3,7 +3,10 @@ import { expect, it } from 'vitest';
 import { GetTopologyResponseSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { assertFreeSpace } from './free-space.ts';
 
-/** Units 7 and 8 are on servers 2 and 3, and some are to go to server 4. Server 1 is asked, and has no copy. */
+/**
+ * Units 7 and 8 are on servers 2 and 3, and some are to go to server 4. Server 1 gets the request,
+ * and has no replica.
+ */
 function move(
   roomBytes: bigint,
   {
@@ -53,7 +56,7 @@ it.each([
   ['no_room', 199n, { moved: [], keepers: [4] }],
   ['allowed', 0n, { from: [], silent: [4] }],
 ])(
-  'a plan for units of 100 bytes is %s with room for %s, given %j',
+  'a plan for units of 100 bytes is %s with free space for %s, given %j',
   async (outcome, roomBytes, given) => {
     expect(await move(roomBytes, given)).toBe(outcome);
   },

@@ -31,7 +31,7 @@ function most(length: number): Buffer {
 
 const transfers = (server: Harness) => framed(server.transfers(1, 2, 3));
 
-it('ends requests of the connection that holds most, when all together are too much', async () => {
+it('ends requests of the connection that holds most, when the total exceeds the limit', async () => {
   const server = await serve({ unfinishedBytes: 1_000_000 });
   const [greedy, modest] = [new RawClient(server.address), new RawClient(server.address)];
   const own = modest.call('CreateTransfers');
@@ -66,7 +66,7 @@ it('ends the oldest of requests that are equally long', async () => {
   expect([calls[0]!.isClosed, calls[2]!.isClosed]).toEqual([false, false]);
 });
 
-it('counts what pieces cost, and not their bytes alone', async () => {
+it('counts the overhead of chunks, not only their bytes', async () => {
   const server = await serve({ unfinishedBytes: 10_000 });
   const call = new RawClient(server.address).call('CreateTransfers');
   for (const byte of most(1_000)) {
@@ -102,7 +102,7 @@ it('ends a stream in the middle of a message that has answered others', async ()
   expect(server.front.unfinishedBytes).toBe(0);
 });
 
-it('lets go at once of a client that does not read its answers either', async () => {
+it('resets at once a client that does not read its responses either', async () => {
   const server = await serve({ unfinishedBytes: 100_000 });
   const call = new RawClient(server.address).call('SubmitTransfers');
   call.stream.pause();
@@ -114,7 +114,7 @@ it('lets go at once of a client that does not read its answers either', async ()
   expect(server.front.unfinishedBytes).toBe(0);
 });
 
-it('ends what stands still, and nothing that moves or owes nothing', async () => {
+it('ends stalled requests, but none that makes progress or owes nothing', async () => {
   const server = await serve({ standstillLooks: 3 });
   const client = new RawClient(server.address);
   const standing = client.call('CreateTransfers');
@@ -150,7 +150,7 @@ it('ends a request that trickles in for too long', async () => {
   expect(await call.end).toBe(status.RESOURCE_EXHAUSTED);
 });
 
-it('blames no client for a message that the server itself reads no further', async () => {
+it('blames no client for a message that the server itself has paused', async () => {
   const server = await serve({ standstillLooks: 3 });
   const call = new RawClient(server.address).call('SubmitTransfers');
   const message = transfers(server);
@@ -164,7 +164,7 @@ it('blames no client for a message that the server itself reads no further', asy
   expect(await call.end).toBe(status.OK);
 });
 
-it('lets a new connection take the place of the one that is longest without a call', async () => {
+it('evicts the longest idle connection for a new one', async () => {
   const server = await serve({ connections: 3 });
   const connect = async () => {
     const client = new RawClient(server.address);
@@ -186,7 +186,7 @@ it('lets a new connection take the place of the one that is longest without a ca
   expect(await stream.end).toBe(status.OK);
 });
 
-it('keeps to its connections when many come at once', async () => {
+it('keeps to its connection limit when many come at once', async () => {
   const server = await serve({ connections: 3 });
   const clients = Array.from({ length: 20 }, () => new RawClient(server.address));
   const open = () => clients.filter(({ isClosed }) => !isClosed);
@@ -196,7 +196,7 @@ it('keeps to its connections when many come at once', async () => {
   expect(await Promise.all(calls.map(({ end }) => end))).toEqual(Array(3).fill(status.OK));
 });
 
-it('lets a new connection take the place of the newest of a name that keeps all busy', async () => {
+it('evicts the newest connection of a caller that keeps all of them busy', async () => {
   const server = await serve({ connections: 3 });
   const busy: RawClient[] = [];
   while (busy.length < 3) {

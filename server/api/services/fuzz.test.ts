@@ -77,7 +77,7 @@ async function sendInFrames(
   stream.end(body.subarray(at));
 }
 
-describe('a server that is sent bytes without meaning', () => {
+describe('a server that is sent random bytes', () => {
   it.each(UNARY)(
     'as %s answers each, and goes on serving',
     async (path) => {
@@ -278,7 +278,7 @@ describe('a stream of any messages, cut into frames anywhere and answered in any
     return [Buffer.concat(frames), fault === 'none' ? asked.length : faulty];
   }
 
-  /** Releases one held request a turn, until the call has ended. */
+  /** Releases one held request per event-loop iteration, until the call has ended. */
   async function answerAll(call: RawCall, picks: readonly number[]): Promise<void> {
     const { held } = server.gateway;
     for (let turn = 0; !call.isClosed; turn += 1) {

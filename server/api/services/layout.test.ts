@@ -30,7 +30,7 @@ it('each call about the layout asks the registry for its change', async () => {
   ]);
 });
 
-it('a balance that is not applied is a trial, and gives its plan', async () => {
+it('a balance that is not applied is a dry run, and returns its plan', async () => {
   server.changes.plan = { moves: [{ unit: 1, from: [1], to: [4] }], keepers: [1, 2] };
   expect(await server.call('Cluster/BalanceUnits', {})).toEqual({
     plan: { moves: [{ unitId: 1, fromServerIds: [1], toServerIds: [4] }], keepers: [1, 2] },
@@ -44,7 +44,7 @@ it.each([
   ['BalanceUnits', { apply: true }],
   ['SetKeepers', { serverIds: [4] }],
 ])(
-  '%s stays a trial if its server tells of no room, and the registry refuses first',
+  '%s stays a dry run if its server reports no free space, and the registry refuses first',
   async (method, request) => {
     server.changes.plan = { moves: [{ unit: 1, from: [2], to: [4] }], keepers: [] };
     const move = () => server.call(`Cluster/${method}`, request);

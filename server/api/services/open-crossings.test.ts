@@ -12,7 +12,7 @@ for (const field of ['id', 'debitAccountId', 'creditAccountId', 'amount', 'ledge
   row[CrossingWord.record + TransferWord[field]] = transfer[field];
 }
 
-/** Account 2 has code 2000. This server has no copy of account 1. */
+/** Account 2 has code 2000. This server has no replica with account 1. */
 const isInside: IsInside = (scope, ids, at) => (ids[at] === 2 ? scope.has(978, 2000) : undefined);
 const reader = (limits: Partial<Grant>): Grant => ({ ...unlimitedGrant('a', 'reader'), ...limits });
 

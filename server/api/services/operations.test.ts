@@ -40,7 +40,7 @@ it('health follows what the server says of itself', async () => {
   await expect(health('evenkeel.v1.Nothing')).rejects.toMatchObject({ details: /unknown/ });
 });
 
-it('health tells those who watch of changes alone', async () => {
+it('health notifies watchers only of changes', async () => {
   const { path, requestSerialize, responseDeserialize } = healthService.Watch as {
     path: string;
     requestSerialize: (value: { service: string }) => Buffer;

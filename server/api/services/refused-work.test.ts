@@ -10,7 +10,7 @@ import { RefusedWork } from './refused-work.ts';
 
 const MIB = 1 << 20;
 
-it('paces the large refusals of one caller, and nothing else', () => {
+it('throttles the large refused requests of one caller, and nothing else', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const work = new RefusedWork();
@@ -82,7 +82,7 @@ describe('a server', () => {
     'counts %i bytes without a length that are refused unread',
     async (size) => {
       const { calls } = vi.spyOn(RefusedWork.prototype, 'charge').mock;
-      // The gate refuses the first by its headers, and the port the second before its body.
+      // The authorizer refuses the first by its headers, and the port the second before its body.
       for (const call of ['Ledger/EraseNotes', 'Bank/OpenInstitution']) {
         const { status } = await fetch(`http://${httpListen}/v1/${call}`, {
           method: 'POST',
@@ -129,7 +129,7 @@ describe('a server', () => {
     expect(contexts.map((thread) => thread === large)).toEqual([false, false]);
   });
 
-  it('reads no large request of a caller that is over its share', async () => {
+  it('reads no large request of a caller that is over its quota', async () => {
     vi.spyOn(RefusedWork.prototype, 'isOverShare').mockImplementation((_, bytes) => bytes > 2_048);
     const local = await cluster.as('local');
     const answers = await Promise.all([
@@ -140,7 +140,7 @@ describe('a server', () => {
     expect(answers).toEqual(many(expect.stringContaining('overloaded: too many large'), 3));
   });
 
-  it('translates only a share of many invalid bodies that come at once, without their length', async () => {
+  it('translates only some of many invalid bodies that come at once, without their length', async () => {
     const nowMs = performance.now();
     for (const name of ['charge', 'isOverShare'] as const) {
       const real = Reflect.get(RefusedWork.prototype, name);

@@ -19,7 +19,7 @@ export class RefusedWork {
   readonly #paidMs = new Map<string, number>();
 
   /**
-   * Whether the caller has had so many refusals that a request of this size must be refused unread.
+   * Whether the caller is over its quota, so that a request of this size must be refused unread.
    */
   isOverShare(caller: string, bytes: number): boolean {
     if (bytes <= REFUSED_BYTES_FREE) return false;

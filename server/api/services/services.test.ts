@@ -171,7 +171,7 @@ describe('the Ledger service', () => {
     expect(server.defects).toHaveLength(expected === status.INTERNAL ? 1 : 0);
   });
 
-  it('tells an error in a short line of valid text, whatever it quotes', async () => {
+  it('reports an error in a short line of valid text, whatever it quotes', async () => {
     server.gateway.holding = true;
     const unary = server.callRaw('Ledger/CreateTransfers', server.transfers(1));
     const stream = server.submit().send(server.transfers(2));
@@ -199,7 +199,7 @@ describe('the Ledger service', () => {
     expect(server.defects).toHaveLength(2);
   });
 
-  it('refuses calls while the gateway has no room, and takes them again when it has', async () => {
+  it('refuses calls while the gateway is full, and accepts them again afterwards', async () => {
     const lookUp = () => server.call('Ledger/LookupAccounts', { ids: [[1]] });
     server.gateway.hasRoom = false;
     await expect(lookUp()).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
@@ -272,7 +272,7 @@ describe('the Cluster service', () => {
     });
   });
 
-  it('tells the topology', async () => {
+  it('reports the topology', async () => {
     expect(await server.call('Cluster/GetTopology', {})).toEqual({
       clusterId: 'test',
       protocolVersion: 1,
@@ -348,7 +348,7 @@ describe('the Cluster service', () => {
     });
   });
 
-  it('tells a trial balance, whose sums may be longer than amounts', async () => {
+  it('returns a trial balance, whose sums may be longer than amounts', async () => {
     expect(await server.call('Cluster/GetTrialBalance', { epoch: 4 })).toMatchObject({
       epoch: 4,
       ledgers: [

@@ -81,7 +81,7 @@ it('erases once', async () => {
   expect(erase).toHaveBeenCalledOnce();
 });
 
-it('speaks of another horizon only if it is one', async () => {
+it('reports another horizon only if it is one', async () => {
   const seal = vi.spyOn(Audit.prototype, 'seal');
   const { epoch } = await root.call(AuditService.method.seal, {});
   const { exports } = seal.mock.contexts[0] as Audit;

@@ -10,7 +10,7 @@ import { Harness } from './testing/harness.ts';
 
 const pass = (bytes: Buffer) => bytes;
 
-/** Starts a server that takes no plaintext, but for health checks. */
+/** Starts a server that accepts plaintext only for health checks. */
 async function start(limits: Partial<FrontLimits> = {}) {
   const pki = new TestPki();
   const members = [{ id: 1, certName: 'server-1' }];
@@ -52,7 +52,7 @@ function errorOf(client: Client): Promise<ServiceError | null> {
 }
 
 it.each([{ calls: 4 }, { connections: 4 }])(
-  'serves a client though strangers hold all of %o by health checks',
+  'serves a client although anonymous callers hold all of %o with health checks',
   async (limits) => {
     const { stranger, named } = await start(limits);
     for (let i = 0; i < 4; i += 1) await watchHealth(stranger());
@@ -60,7 +60,7 @@ it.each([{ calls: 4 }, { connections: 4 }])(
   },
 );
 
-it('ends no connection of a client for a stranger', async () => {
+it("evicts no client's connection for an anonymous one", async () => {
   const { stranger, named } = await start({ calls: 4 });
   for (const client of Array.from({ length: 4 }, named)) {
     await errorOf(client);
@@ -69,7 +69,7 @@ it('ends no connection of a client for a stranger', async () => {
   await expect(watchHealth(stranger())).rejects.toThrow('RESOURCE_EXHAUSTED');
 });
 
-it('keeps none of the names of services that strangers make up', async () => {
+it('keeps none of the service names that anonymous callers make up', async () => {
   const added = vi.spyOn(HealthImplementation.prototype, 'addToServer');
   onTestFinished(() => added.mockRestore());
   const client = (await start()).stranger();

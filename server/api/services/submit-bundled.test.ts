@@ -64,7 +64,7 @@ it('books the messages of one read together where they have the same debit unit'
   expect([call.answers.length, server.timedWrites]).toEqual([5, 5]);
 });
 
-it('bundles messages that come in a frame each', async () => {
+it('coalesces messages that come in a frame each', async () => {
   const stream = server.submit();
   for (let id = 1; id <= 200; id += 1) stream.send(server.transfers(id));
   await stream.finish();
@@ -77,7 +77,7 @@ it.each([
   ['is imported', { flags: TransferFlag.imported }, {}],
   ['names no debit account', { flags: TransferFlag.voidPendingTransfer, debitAccountId: [] }, {}],
 ])(
-  'keeps a message that %s apart from its neighbours, and in its place',
+  'keeps a message that %s apart from its neighbours, and in order',
   async (_, fields, options) => {
     const call = submit([
       message(1),
@@ -94,14 +94,14 @@ it.each([
 it.each([
   ['asks for balances', {}, { balances: true }],
   ['begins at its credit side', { flags: TransferFlag.balancingCredit }, {}],
-])('bundles by both units what %s', async (_, fields, options) => {
+])('coalesces by both units what %s', async (_, fields, options) => {
   const special = (id: number, to: number) =>
     message(id, { ...fields, creditAccountId: [to] }, options);
   await finish(submit([message(1), special(2, b), special(3, far), special(4, b), message(5)]));
   expect(server.gateway.transferRequests.map(String)).toEqual(['1,5', '2,4', '3']);
 });
 
-it('bundles by both units while the gateway asks for that', async () => {
+it('coalesces by both units while the gateway asks for that', async () => {
   server.gateway.bundlesByDebitUnit = false;
   await finish(submit([message(1), message(2, { creditAccountId: [far] }), message(3)]));
   expect(server.gateway.transferRequests.map(String)).toEqual(['1,3', '2']);
@@ -208,7 +208,7 @@ it('finishes a transfer that had begun and waits, though an earlier message is r
   expect(numbersOf(call)).toEqual([2, 1]);
 });
 
-it('shares a request among noted messages only as far as an entry holds them', async () => {
+it('coalesces messages with notes only as far as a log entry holds them', async () => {
   const note = { metadata: { key: 'v'.repeat(1_000) } };
   const call = submit(Array.from({ length: 900 }, (_, i) => message(1 + (i % 200), { note })));
   expect(await finish(call)).toBe(status.OK);
@@ -236,7 +236,7 @@ it('names the first message of a request that fails, after the answers before it
   expect(call.answers).toHaveLength(1);
 });
 
-it('answers the messages of a shared request while the server shuts down', async () => {
+it('answers the messages of a coalesced request while the server shuts down', async () => {
   server.gateway.holding = true;
   const call = submit([message(1), message(2)]);
   await until(() => server.gateway.held.length === 1);
@@ -247,7 +247,7 @@ it('answers the messages of a shared request while the server shuts down', async
   await drained;
 });
 
-it('cancels a shared request once when the client leaves', async () => {
+it('cancels a coalesced request once when the client leaves', async () => {
   server.gateway.holding = true;
   const call = submit([message(1), message(2)]);
   await until(() => server.gateway.held.length === 1);
@@ -256,7 +256,7 @@ it('cancels a shared request once when the client leaves', async () => {
   expect(server.gateway.cancelled).toBe(1);
 });
 
-it('cancels a shared request at the deadline', async () => {
+it('cancels a coalesced request at the deadline', async () => {
   server.gateway.holding = true;
   const call = submit([message(1), message(2)], { 'grpc-timeout': '20m' });
   await until(() => server.gateway.held.length === 1);

@@ -137,7 +137,7 @@ describe('SubmitTransfers', () => {
   });
 });
 
-describe('back-pressure', () => {
+describe('backpressure', () => {
   it('reads no more while its limit of unanswered messages is reached, and then the rest', async () => {
     server.gateway.holding = true;
     const stream = server.submit();
@@ -166,7 +166,7 @@ describe('back-pressure', () => {
     expect(stream.responses).toHaveLength(12);
   });
 
-  it('reads no more while the gateway has no room', async () => {
+  it('reads no more while the gateway is full', async () => {
     server.gateway.hasRoom = false;
     const streams = [server.submit(), server.submit()];
     for (const stream of streams) {
@@ -174,7 +174,7 @@ describe('back-pressure', () => {
     }
     await until(() => server.gateway.started >= 2);
     await new Promise((resolve) => setTimeout(resolve, 50));
-    // Each stream gets in one message, for the server looks for room after each.
+    // Each stream gets in one message, because the server checks for capacity after each.
     expect(server.gateway.started).toBe(2);
     server.gateway.makeRoom();
     for (const stream of streams) {

@@ -169,7 +169,7 @@ describe('a client', () => {
     expect((await errorOf(client))?.code).toBe(status.UNAUTHENTICATED);
   });
 
-  it('loses its line with its certificate, and a server does not', async () => {
+  it('loses its connection when its certificate expires, and a server does not', async () => {
     await start();
     const client = clientOf(odd({}));
     const server = clientOf(issueServer(pki.ca, ['server-2'], validFor(1)));

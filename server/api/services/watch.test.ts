@@ -100,7 +100,7 @@ describe('WatchEvents', () => {
     watch.call.cancel();
   });
 
-  it('has so many streams and no more, until one ends', async () => {
+  it('limits the number of streams, until one ends', async () => {
     server.feeds.last = 1;
     const streams = numbers(1, WATCH_STREAMS_MAX).map(() => server.watch({ unit: 1 }));
     await until(() => streams.every(({ events }) => events.length === 1));
@@ -113,7 +113,7 @@ describe('WatchEvents', () => {
     for (const { call } of [...streams, other]) call.cancel();
   });
 
-  it('serves one stream a turn, however many have something to read', async () => {
+  it('serves one stream per event-loop iteration, however many have something to read', async () => {
     const streams = numbers(1, 8).map(() => server.watch({ unit: 1 }));
     await until(() => server.feeds.opened.length === 8);
     let most = 0;
@@ -138,7 +138,7 @@ describe('WatchEvents', () => {
     expect(watch.times).toEqual(numbers(1, 10));
   });
 
-  it('ends a stream whose feed fails, and says so to the server alone', async () => {
+  it('ends a stream whose feed fails, and reports the cause only to the server', async () => {
     server.feeds.last = 1;
     server.feeds.failure = new Error('rot');
     expect(await server.watch({ unit: 1 }).status).toMatchObject({

@@ -328,14 +328,14 @@ describe('accepted, with a warning:', () => {
     ]);
   });
 
-  test('tell of link rules for zones and servers that are yet to be added', () => {
+  test('link rules for zones and servers that are yet to be added', () => {
     expect(warningsOf(check({ links: [{ from: 'hz9', to: 4 }] })).slice(1)).toEqual([
       expect.stringContaining('links.0.from: hz9 is neither a zone nor a server'),
       expect.stringContaining('links.0.to: 4 is neither a zone nor a server'),
     ]);
   });
 
-  test.each(['localhost:1', '127.9.8.7:1', '[::1]:1'])('%s is this machine itself', (listen) => {
+  test.each(['localhost:1', '127.9.8.7:1', '[::1]:1'])('%s is loopback', (listen) => {
     expect(warningsOf(check({ listen }))).toEqual([]);
   });
 });

@@ -73,7 +73,9 @@ function flipped(bytes: Buffer, at: number): Buffer {
   return bytes.fill(bytes[at]! ^ 0x80, at, at + 1);
 }
 
-/** Calls `act` when the disk looks at its room for the nth time, as it does between all steps. */
+/**
+ * Calls `act` when the disk checks its free space for the nth time, as it does between all steps.
+ */
 function atStep(step: number, act: () => void): void {
   let looks = 0;
   disk.freeBytes = () => {
@@ -148,7 +150,7 @@ it('compresses full segments alone, and reads any part of them as before', async
   expect([log.rot, intactEntries(), warnings]).toEqual([null, 50, []]);
 });
 
-it('is a foreign log, not a rotten one, to a release that reads the file as it lies', async () => {
+it('is a foreign log, not a corrupt one, to a release that does not decompress it', async () => {
   await compress();
   const { identity } = decodeHeader(stored(FIRST))!;
   expect(() => checkIdentity(FIRST, identity, IDENTITY)).toThrow(/^log_foreign.*log format 4/);
@@ -175,7 +177,7 @@ it.each([
   ['its first block', 23, (file: Buffer) => flipped(file, 400)],
   ['its last block', 45, (file: Buffer) => flipped(file, file.length - 9)],
   ['its size', 23, (file: Buffer) => file.subarray(0, 133)],
-])('keeps the vote and what lies before rot in %s, and goes on', async (_, kept, damage) => {
+])('keeps the vote and what precedes corruption in %s, and goes on', async (_, kept, damage) => {
   await compress();
   writeFileSync(join(folder, SECOND), damage(stored(SECOND)));
   await restart();
@@ -191,7 +193,7 @@ it.each([
   expect([log.rot, intactEntries()]).toEqual([null, 50]);
 });
 
-it('finds rot that comes while it runs', async () => {
+it('finds corruption that occurs while it runs', async () => {
   await compress();
   writeFileSync(join(folder, FIRST), flipped(stored(FIRST), 400));
   expect(intactEntries).toThrow(/^log_rotten.*entry 1 of unit 1 is corrupt on disk/);
@@ -233,7 +235,7 @@ it('gives up when the server stops', async () => {
   expect([compressedFiles(), readdirSync(folder)]).toEqual([[], FILES]);
 });
 
-it('gives up near the reserve, and catches up once there is room', async () => {
+it('gives up near the reserve, and catches up once there is free space', async () => {
   atStep(2, () => {
     disk.freeBytes = () => RESERVE_BYTES + SEGMENT_BYTES / 2;
   });

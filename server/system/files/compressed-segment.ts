@@ -1,6 +1,6 @@
 /**
- * Uncompressed size of one block of a compressed log segment. The file keeps the name of the
- * segment that it replaces, and has this layout:
+ * The compressed form of a write-ahead log segment. The file keeps the name of the segment that it
+ * replaces, and has this layout:
  *
  *     0    the segment's header, flagged as compressed (server/core/log/header.ts)
  *     128  the index: offset, length and CRC-32 of each block, as little-endian u32

@@ -95,7 +95,7 @@ describe('a data folder', () => {
     expect(clusterIdOf(folder)).toBe(OWN.clusterId);
   });
 
-  it('is held by one, in this process too', () => {
+  it('has only one holder, even within this process', () => {
     const held = openDataFolder(folder, OWN, [1, 2, 3]);
     expect(() => openDataFolder(folder, OWN, [1, 2, 3])).toThrow(
       `data_folder_locked: ${folder} is in use`,

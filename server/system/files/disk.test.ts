@@ -108,7 +108,7 @@ describe('NodeDisk', () => {
     const file = join(folder, 'log', 'log-00000001.seg');
     expect(readFileSync(file).length % 4096).toBe(0);
 
-    truncateSync(file, 12_288 + 100); // This is far below the length that the marks vouch for.
+    truncateSync(file, 12_288 + 100); // This is far below the length that the durability markers vouch for.
     disk = new NodeDisk(join(folder, 'log'));
     log = Log.open(disk, IDENTITY, options);
     expect(log.rot?.message).toContain('log_rotten: log-00000001.seg at byte 12288');
@@ -172,7 +172,7 @@ function write(disk: Disk, name: string, offset: number, chunks: Uint8Array[]): 
   });
 }
 
-/** Also waits for the closing mark, so that the file can be closed. */
+/** Also waits for the closing durability marker, so that the file can be closed. */
 async function flush(log: Log, disk: NodeDisk): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     log.flush((error) => (error ? reject(error) : resolve()));

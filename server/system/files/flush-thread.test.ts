@@ -56,7 +56,7 @@ it('leaves to the pool what is too large, or comes while it is at work', async (
   expect([text('a'), text('b')]).toEqual([`A${large}`, `CD${large}`]);
 });
 
-it('keeps its place among the other operations of a file', async () => {
+it('keeps its order among the other operations of a file', async () => {
   await flush('a', at(0, '...'));
   disk.write('a', 0, [Buffer.from('111')], () => {});
   const flushed = flush('a', at(1, '22'));
@@ -65,7 +65,7 @@ it('keeps its place among the other operations of a file', async () => {
   expect(text('a')).toBe('123');
 });
 
-it('tells of a write that fails, and takes nothing more', async () => {
+it('reports a write that fails, and accepts nothing more', async () => {
   await flush('a', at(0, 'a'));
   const fd = openSync(join(folder, 'a'), 'r');
   expect(String(await failureOf(fd, at(0, 'b')))).toMatch(/EBADF.*write/);
@@ -74,13 +74,13 @@ it('tells of a write that fails, and takes nothing more', async () => {
 });
 
 // Linux alone refuses to sync this device.
-it.runIf(process.platform === 'linux')('tells of a sync that fails', async () => {
+it.runIf(process.platform === 'linux')('reports a sync that fails', async () => {
   const fd = openSync('/dev/null', 'w');
   expect(String(await failureOf(fd, at(0, 'b')))).toMatch(/EINVAL.*fdatasync/);
   closeSync(fd);
 });
 
-it('tells of the end of an unawaited flush only once it is asked', async () => {
+it('reports the end of an unawaited flush only once it is polled', async () => {
   const quiet = new FlushThread(() => true);
   await quiet.ready;
   const fd = openSync(join(folder, 'a'), 'w');

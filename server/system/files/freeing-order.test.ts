@@ -63,7 +63,7 @@ describe.each([
   ['removed', () => promisify(disk.remove.bind(disk))(SEGMENT)],
   ['compressed', () => new OpenFile(join(folder, SEGMENT), 'r+').compress(() => true)],
 ])('a segment that is %s', (_, giveUp) => {
-  it('is cut back only when no power cut can bring its name back', async () => {
+  it('is truncated only when no power cut can bring its name back', async () => {
     const calls = watchCalls(null);
     await giveUp();
     expect(calls).toEqual(['sync folder', 'cut back']);

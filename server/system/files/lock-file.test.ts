@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockFile } from './lock-file.ts';
 
-test.each([0, 300, 8_192])('a file with %i stray bytes is locked by one at a time', (bytes) => {
+test.each([0, 300, 8_192])('a file with %i bytes of garbage is locked by one at a time', (bytes) => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-lock-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'lock');

@@ -20,7 +20,7 @@ it('a file has all of its text', () => {
   expect(readFileSync(join(folder, NAME), 'utf8')).toBe(TEXT);
 });
 
-it('a file that the disk takes a part of gets no name', () => {
+it('a file that is only partly written is not renamed into place', () => {
   const folder = makeFolder();
   const script = `
     import { writeWholeText } from ${JSON.stringify(new URL('./whole-file.ts', import.meta.url))};

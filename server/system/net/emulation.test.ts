@@ -7,7 +7,7 @@ const b3 = { id: 3, zone: 'hz2' };
 const c4 = { id: 4, zone: 'sh1' };
 
 describe('the link of a direction', () => {
-  test('is plain without rules', () => {
+  test('is perfect without rules', () => {
     expect(linkOf([], a1, b3)).toEqual(PLAIN_LINK);
   });
 
@@ -22,7 +22,7 @@ describe('the link of a direction', () => {
     expect(linkOf(rules, b3, a1)).toEqual({ ...PLAIN_LINK, cut: true });
   });
 
-  test('is that of one way, unless the rule says both', () => {
+  test('applies in one direction, unless the rule says both', () => {
     const oneWay: LinkRule = { from: 1, to: 3, cut: true };
     expect(linkOf([oneWay], b3, a1).cut).toBe(false);
     expect(linkOf([{ ...oneWay, bothWays: true }], b3, a1).cut).toBe(true);

@@ -27,7 +27,7 @@ function arrive(count: number, host = 'a'): void {
   vi.advanceTimersByTime(0);
 }
 
-it('works on eight at a time, and begins the next in another turn', () => {
+it('works on eight at a time, and begins the next in another event-loop iteration', () => {
   arrive(20);
   queue.remove(begun[0]!);
   expect(begun).toHaveLength(8);
@@ -35,7 +35,7 @@ it('works on eight at a time, and begins the next in another turn', () => {
   expect(begun).toHaveLength(9);
 });
 
-it('gives the place of a silent caller away, and ends its handshake after 5 s', () => {
+it('frees the slot of a silent caller, and ends its handshake after 5 s', () => {
   arrive(9);
   vi.advanceTimersByTime(4_999);
   expect([begun.length, aborted.length]).toEqual([9, 0]);
@@ -60,7 +60,7 @@ it('cuts no handshake of a busy host short, and serves others meanwhile', () => 
   expect(begun.at(-1)!.host).toBe('b');
 });
 
-it('keeps only so many silent callers of all hosts together', () => {
+it('limits the silent callers of all hosts together', () => {
   for (let host = 0; host < 500; host += 1) arrive(1, `${host}`);
   vi.advanceTimersByTime(3_050);
   expect(begun.filter((one) => !aborted.includes(one))).toHaveLength(8 + HANDSHAKES_ASIDE_MAX);

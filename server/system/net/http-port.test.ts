@@ -60,7 +60,7 @@ it.each([
 });
 
 // Other systems have only one loopback address.
-it.runIf(process.platform === 'linux')('makes room at the cost of the host with most', async () => {
+it.runIf(process.platform === 'linux')('evicts a connection of the host that has the most', async () => {
   const open = await serve({ connectionsMax: 3 });
   const sockets: Socket[] = [];
   for (const host of ['127.0.0.2', '127.0.0.1', '127.0.0.1']) {

@@ -7,7 +7,7 @@ const anyText = fc.string({
   maxLength: 12,
 });
 
-describe("a text of somebody else's", () => {
+describe('untrusted text', () => {
   it.each([
     ['short enough', 'ten chars.', 'ten chars.'],
     ['one too many', 'eleven char', 'eleven ch…'],

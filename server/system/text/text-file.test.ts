@@ -33,7 +33,7 @@ test('a carriage return inside a line stays there', () => {
   expect(plainText(Buffer.from('a\rb\r\nc\n')).toString()).toBe('a\rb\nc\n');
 });
 
-test('nothing is lost of an empty file, a mark alone or a last line without its end', () => {
+test('nothing is lost of an empty file, a lone byte-order mark or an unterminated last line', () => {
   expect([read(''), read('\ufeff'), read('a\r\nb')]).toEqual(['', '', 'a\nb']);
 });
 

@@ -21,7 +21,7 @@ it.each([
   expect(endingSoon({ expiresAtMs, chain }, warningMs)).toBe(expiresAtMs);
 });
 
-it("tells of a CA's end behind a fresh certificate, and pages no earlier for it", () => {
+it("warns of a CA's expiry behind a fresh certificate, and pages no earlier for it", () => {
   const fromMs = ROOT.untilMs - 20 * DAY_MS;
   const own = { fromMs, untilMs: fromMs + 16 * HOUR_MS };
   const chain = [own, ROOT];

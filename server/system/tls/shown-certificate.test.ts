@@ -11,7 +11,7 @@ const { chain } = issueServer(between, ['one', '127.0.0.1']);
 const authorities = new Authorities(root.chain);
 const trust = { servers: authorities, clients: authorities };
 
-/** Gives null for bytes that are no certificates, for they end a handshake. */
+/** Returns null for bytes that are not certificates, because they would end a handshake. */
 function shownOf(raws: readonly Buffer[]): ShownCertificate | null {
   let own: X509Certificate;
   try {

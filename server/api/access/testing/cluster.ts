@@ -26,7 +26,7 @@ interface Settings {
   readonly metricsListen?: string;
   readonly access?: NonNullable<ConfigInput['access']>;
   readonly httpListen?: string;
-  /** Each server has a console at the port with its place in this list. */
+  /** The console port of each server, in the order of the servers. */
   readonly consolePorts?: readonly number[];
 }
 
@@ -120,7 +120,10 @@ export class GuardedCluster {
     this.#running.delete(id);
   }
 
-  /** `name` is `cert:`, `token:` or `server:` and what follows, or `local`, or `nobody`. */
+  /**
+   * Returns a client of server `at` with the identity `name`: `cert:…`, `token:…`, `server:…`,
+   * `local` or `nobody`.
+   */
   async as(name: string, at = 1): Promise<TestUser> {
     const [kind, own = ''] = name.split(':');
     const { ca } = this.pki;
@@ -154,7 +157,7 @@ export class GuardedCluster {
     return this.#root.call(Access.method.revokeRole, { name, role: roleMessage(role) });
   }
 
-  /** Throws if a server has met a fault of its own. */
+  /** Stops and deletes the cluster. Throws if a server has reported an internal error. */
   async remove(): Promise<void> {
     for (const user of this.#users) user.close();
     await Promise.all([...this.#running.keys()].map((id) => this.stop(id)));
@@ -163,7 +166,7 @@ export class GuardedCluster {
   }
 }
 
-/** Gives a number below 65,536 as an id or an amount of the contract. */
+/** Encodes a number below 65,536 as an id or an amount of the gRPC API. */
 export function u128(value: number): Uint8Array {
   return Uint8Array.of(value >> 8, value & 0xff);
 }

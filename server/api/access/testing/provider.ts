@@ -15,7 +15,7 @@ export class TestProvider {
     this.kid = kid === undefined ? {} : { kid };
   }
 
-  /** A claim that is given as undefined is left out. */
+  /** Signs a token for the subject. A claim that is undefined is omitted. */
   sign(sub: unknown, claims: Record<string, unknown> = {}, header: object = {}): Promise<string> {
     const usual: object = { sub, iss: ISSUER, aud: AUDIENCE, exp: Date.now() / 1_000 + 3_600 };
     return new SignJWT({ ...usual, ...claims })
@@ -23,7 +23,7 @@ export class TestProvider {
       .sign(this.keys.privateKey);
   }
 
-  /** Gives a token that counts only with the certificate of `pair`. */
+  /** Signs a token that is bound to the given client certificate. */
   signBound(sub: string, { chain }: Pair): Promise<string> {
     const digest = Buffer.from(chain[0].fingerprint256.replaceAll(':', ''), 'hex');
     return this.sign(sub, { cnf: { 'x5t#S256': digest.toString('base64url') } });

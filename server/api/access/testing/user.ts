@@ -16,7 +16,7 @@ import { type Method, pathOf } from '../../../system/net/server-calls.ts';
 
 const pass = (bytes: Buffer) => bytes;
 
-/** Calls one server by grpc-js, which repeats nothing and hides nothing. */
+/** Calls one server directly with grpc-js, without retries or error handling. */
 export class TestUser {
   readonly #client: Client;
   readonly #headers = new Metadata();
@@ -28,7 +28,7 @@ export class TestUser {
     if (token !== undefined) this.#headers.set('authorization', `Bearer ${token}`);
   }
 
-  /** On the wire every kind of call is a stream in both directions. */
+  /** Opens any method as a bidirectional stream, which is what every call is on the wire. */
   open<Input extends DescMessage, Output extends DescMessage>(method: Method<Input, Output>) {
     const call = this.#client.makeBidiStreamRequest(
       pathOf(method),
@@ -47,7 +47,7 @@ export class TestUser {
     return { call, answers, ended, send };
   }
 
-  /** Rejects with the name of the status, and its text. */
+  /** Calls a method. Rejects with the name and text of its error status. */
   async call<Input extends DescMessage, Output extends DescMessage>(
     method: Method<Input, Output>,
     request: MessageInitShape<Input>,

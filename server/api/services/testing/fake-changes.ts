@@ -7,7 +7,7 @@ import {
 } from '../../../core/placement/request.ts';
 import { type ClusterChange, changeProblem } from '../../../core/registry/cluster-change.ts';
 
-/** Keeps the changes that it is asked for, and answers in a later turn. */
+/** Records the requested cluster changes, and answers in a later event-loop iteration. */
 export class FakeChanges {
   readonly made: ClusterChange[] = [];
   readonly layoutRequests: LayoutRequest[] = [];

@@ -3,21 +3,23 @@ import { encodeCursor, type FeedPosition } from '../../../core/feed/cursor.ts';
 import { EventKind, EventSide, type FeedEvent } from '../../../core/feed/event.ts';
 import type { EventFeed, Feeds } from '../watch.ts';
 
-/** Every unit has an event for each time from 1 to `last`, and gives three at once. */
+/**
+ * Fake event feeds. Every unit has an event for each time from 1 to `last`, and returns 3 at once.
+ */
 export class FakeFeeds implements Feeds {
   readonly units = 2;
   isCutOff = false;
   readonly opened: { unit: number; after: FeedPosition }[] = [];
-  /** The newest event has this time. */
+  /** The time of the newest event. */
   last = 0;
-  /** This many batches were asked for. */
+  /** Number of batches requested. */
   asked = 0;
-  /** Some batches hold nothing. */
+  /** Whether some batches are empty. */
   gaps = false;
   failure: Error | null = null;
-  /** Without a leader nobody can say where a unit's events end. */
+  /** Whether `findEnd` gets an answer from a unit's leader. */
   hasLeader = true;
-  /** The end was asked for this many times. */
+  /** Number of calls of `findEnd`. */
   endsAsked = 0;
 
   open(unit: number, after: FeedPosition): EventFeed {

@@ -43,27 +43,29 @@ interface Held {
 }
 
 /**
- * Has just enough of a ledger to show that requests arrive and answers go back. Amounts must stay
- * below 2^32. Answers come in a later turn, or when the test releases them.
+ * Just enough of a ledger to show that requests arrive and responses go back. Amounts must stay
+ * below 2^32. It answers in a later event-loop iteration, or when the test releases a request.
  */
 export class FakeGateway implements Gateway {
   hasRoom = true;
   bundlesByDebitUnit = true;
-  /** With null it gives a small trial balance, of whatever epoch is asked for. */
+  /**
+   * The trial balance to return. If null, it returns a small one for whatever epoch is requested.
+   */
   balance: TrialBalance | null = null;
-  /** Requests wait in `held` until the test calls `release` or `fail`. */
+  /** Whether requests wait in `held` until the test calls `release` or `fail`. */
   holding = false;
   readonly held: Held[] = [];
   cancelled = 0;
-  /** Counts requests, and each message that was bundled in one. */
+  /** Number of requests started. A coalesced request counts once for each of its messages. */
   started = 0;
   /** The low words of the ids in each request for transfers. */
   readonly transferRequests: number[][] = [];
   /** A request with one of these ids is refused whole: at once if the id is even, else later. */
   readonly refusals = new Map<number, EvenkeelError>();
-  /** The transfers with these ids get no result in a bundle. */
+  /** The ids of the transfers that get no result in a coalesced request. */
   readonly slowIds = new Set<number>();
-  /** Ends the transfers at these indexes of the last bundle before the rest. */
+  /** Ends the transfers at these indexes of the last coalesced request before the rest. */
   endEarly: (...events: number[]) => void = () => {};
 
   readonly #accounts = new Map<string, Uint32Array>();
@@ -130,7 +132,7 @@ export class FakeGateway implements Gateway {
     return readStatements(this, queries, done);
   }
 
-  /** Each row gets the latest balances, for it knows no others. */
+  /** Each row gets the latest balances, because the fake keeps no history. */
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {
     const id = key(query.accountId, 0);
     const account = this.#accounts.get(id);
@@ -173,7 +175,7 @@ export class FakeGateway implements Gateway {
     return this.#answer(withToken(done), join(rows.slice(0, query.limit)));
   }
 
-  /** It keeps no notes. */
+  /** Finds no notes, because the fake stores none. */
   readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle {
     return this.#answer(
       (error) =>
@@ -218,7 +220,7 @@ export class FakeGateway implements Gateway {
     return this.#answer(() => done(null, this.balance ?? small), new Uint32Array(0));
   }
 
-  /** This gateway has no units, and so no parts. */
+  /** Does nothing, because the fake has no units to divide a request among. */
   limitParts(): void {}
 
   onRoom(callback: () => void): void {
@@ -285,7 +287,7 @@ export class FakeGateway implements Gateway {
   }
 }
 
-/** Every page leads on to a next one. */
+/** The next-page token of every page. */
 export const NEXT_PAGE = Uint8Array.of(1, 2, 3);
 
 function withToken(done: PageDone): GatewayDone {

@@ -6,7 +6,9 @@ import type { LedgerDefinition } from '../../../core/topology.ts';
 
 const HANDLE: RequestHandle = { cancel: () => {} };
 
-/** Keeps ledgers as a registry of one server does, and answers in a later turn. */
+/**
+ * Stores ledgers like the registry of a single server, and answers in a later event-loop iteration.
+ */
 export class FakeLedgers implements Ledgers {
   readonly kept: LedgerDefinition[] = [];
 

@@ -81,14 +81,14 @@ export const TOPOLOGY = create(GetTopologyResponseSchema, {
   auditTroubles: [{ log: 2, unsignedMs: 2n ** 34n, error: '' }],
 });
 
-/** Runs the real services over a fake gateway, and asks them by grpc-js and protobufjs. */
+/** Runs the real services over a fake gateway, and calls them with grpc-js and protobufjs. */
 export class Harness {
   readonly gateway = new FakeGateway();
   readonly feeds = new FakeFeeds();
   readonly ledgers = new FakeLedgers();
   readonly changes = new FakeChanges();
   readonly defects: unknown[] = [];
-  /** Counts the writes whose times the console is told. */
+  /** Number of writes whose latency was reported for the console. */
   timedWrites = 0;
   readonly services: ServicesHandle;
   readonly front: Front;

@@ -9,7 +9,9 @@ export function framed(message: Buffer): Buffer {
   return Buffer.concat([header, message]);
 }
 
-/** Can do what no gRPC client lets one do, such as stop in the middle of a message. */
+/**
+ * A raw HTTP/2 client that can do what gRPC clients can't, such as stop in the middle of a message.
+ */
 export class RawClient {
   readonly session: ClientHttp2Session;
   isClosed = false;
@@ -41,7 +43,7 @@ export class RawClient {
 
 export class RawCall {
   readonly stream: ClientHttp2Stream;
-  /** A stream that ended without a gRPC status has null here. */
+  /** The gRPC status, or null if the stream ended without one. */
   code: number | null = null;
   details = '';
   /** The trailer that says why nothing was done; empty if there is none. */
@@ -51,7 +53,7 @@ export class RawCall {
   /** The messages that have come whole. */
   readonly answers: Buffer[] = [];
   isClosed = false;
-  /** Gives the code once the stream is closed. */
+  /** Resolves to the gRPC status once the stream is closed. */
   readonly end: Promise<number | null>;
 
   constructor(stream: ClientHttp2Stream) {

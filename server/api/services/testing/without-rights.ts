@@ -5,7 +5,10 @@ import type { AccessParts } from '../../access/access.ts';
 import { Administration } from '../../access/administration.ts';
 import { Authority } from '../../access/authority.ts';
 
-/** Stands for a cluster in which nobody has touched rights. Rights are tested on real servers. */
+/**
+ * Returns the access dependencies of a cluster whose rights were never changed. Rights are tested
+ * on real servers.
+ */
 export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessParts {
   const confirmCurrent = (confirmed: (isCurrent: boolean) => void) => confirmed(true);
   const authority = new Authority(

@@ -4,7 +4,7 @@ export interface ServicePort {
   readonly protocol: string;
 }
 
-/** Gives the variables that a kubelet adds to a container for one Service. */
+/** Returns the variables that a kubelet adds to a container for one Service. */
 export function serviceLinks(
   service: string,
   clusterIp: string,

@@ -1,6 +1,9 @@
 const PAGE_BYTES = 4_096;
 
-/** Gives the file with the page at `offset` flipped, cut off, zeroed, and replaced by each of `others`. */
+/**
+ * Returns copies of the file with the page at `offset` flipped, cut off, zeroed, and replaced by
+ * each of `others`.
+ */
 export function pageDamages(file: Buffer, offset: number, others: readonly Buffer[]): Buffer[] {
   const replaced = [Buffer.alloc(0), ...others].map((other) => {
     const bytes = Buffer.from(file);
