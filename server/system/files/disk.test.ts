@@ -108,7 +108,8 @@ describe('NodeDisk', () => {
     const file = join(folder, 'log', 'log-00000001.seg');
     expect(readFileSync(file).length % 4096).toBe(0);
 
-    truncateSync(file, 12_288 + 100); // This is far below the length that the durability markers vouch for.
+    // Far below the length that the durability markers vouch for.
+    truncateSync(file, 12_288 + 100);
     disk = new NodeDisk(join(folder, 'log'));
     log = Log.open(disk, IDENTITY, options);
     expect(log.rot?.message).toContain('log_rotten: log-00000001.seg at byte 12288');
