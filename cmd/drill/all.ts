@@ -25,6 +25,7 @@ interface Skipped {
   readonly why: string;
 }
 
+/** Adds `drill all`, which simulates every built-in drill in a pool of child processes. */
 export function register(drill: Command): void {
   const command = drill.command('all').option('--jobs <n>', 'processes at a time', '2');
   addPlanFlags(command).action((flags: Flags) => interruptible((signal) => all(flags, signal)));
@@ -60,24 +61,29 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
   if (!ok) process.exitCode = EXIT_FAILED;
 }
 
-/** A few contended accounts take far fewer requests than the rates that suit the other drills. */
+/**
+ * Returns a `--rate` override that keeps a contended drill at its built-in rate, because its few
+ * accounts handle far fewer requests than the rates that suit the other drills.
+ */
 function rateOf({ load }: Drill): PlanFlags {
   return load.contended ? { rate: String(load.perSecond) } : {};
 }
 
+/** Returns a drill's plan on a built-in topology, overriding the flags that it can't run with. */
 function usualPlan(drill: Drill, flags: PlanFlags): Plan {
-  // A drill of two cities says nothing under another commit rule, or without a far city.
+  // A drill of two cities is meaningless under another commit rule, or without a far city.
   const cities = drill.bounds.banks && {
     survive: drill.survives ?? 'zone',
     weights: drill.weights,
   };
-  // The older release has no spare units, and only a small cluster with some can grow by one.
+  // The older release has no spare units, and only a small cluster that has some can grow by one.
   const older = hasOlderRelease(planOf(drill, {})) && { spareUnits: '0' };
   const { topology, units, spareUnits } = drill;
   const growing = spareUnits && { topology, units: `${units}`, spareUnits: `${spareUnits}` };
   return planOf(drill, { ...flags, ...rateOf(drill), ...cities, ...older, ...growing });
 }
 
+/** Returns the plans of all drills that apply to the user's cluster, and why the others don't. */
 export function plansFor(own: OwnCluster, flags: PlanFlags): { plans: Plan[]; skipped: Skipped[] } {
   const roles = rolesOf(planOf(zoneLoss, flags, own));
   const { zones, cities, leading } = roles;
@@ -85,7 +91,8 @@ export function plansFor(own: OwnCluster, flags: PlanFlags): { plans: Plan[]; sk
   const skipped: Skipped[] = [];
   for (const drill of drillsWith(zones.filter((zone) => zone !== leading))) {
     try {
-      // Nobody expects it of two cities. Whoever runs such a drill by name sees it fail.
+      // With only two cities, nobody expects to survive the loss of one. Run by name, the drill
+      // fails.
       if (drill.topology === FIVE_ROOMS && cities.length === 2 && !needsMajorityInOneCity(roles))
         throw new UnfitError(drill.name, 'with two cities the loss of one takes a promotion');
       plans.push(planOf(drill, { ...flags, ...rateOf(drill) }, own));

@@ -23,12 +23,16 @@ interface Flags {
 const FROM_PER_SECOND = 2_000;
 const REQUESTS_PER_SECOND_MIN = 8;
 const TO_PER_SECOND = 2_000_000;
+/** Precision of the search for the highest sustainable rate, as a fraction of the rate. */
 const STEP_SHARE = 0.06;
 const WARM_UP_MS = 1_000;
 const ACCOUNTS = 10_000;
-/** The latency at this share of the highest rate is reported too, as by `bench`. */
+/**
+ * Fraction of the highest sustainable rate at which latency is reported, as in `evenkeel bench`.
+ */
 const LATENCY_LOAD = 0.7;
 
+/** Adds `drill capacity`, which estimates a cluster's highest sustainable rate by simulation. */
 export function register(drill: Command): void {
   drill
     .command('capacity')
@@ -54,8 +58,9 @@ export function register(drill: Command): void {
 }
 
 /**
- * The search never yields, so no handler would hear Ctrl-C, not even that of a live line. With
- * nothing to clean up, the signal may end the process.
+ * Searches for the highest sustainable rate, and prints it. The search is synchronous, so no Ctrl-C
+ * handler could run, and the progress display is plain because an animated one installs a handler.
+ * There is nothing to clean up, so the signal may end the process.
  */
 function run(flags: Flags): void {
   const options = optionsOf(flags);
@@ -71,7 +76,7 @@ function run(flags: Flags): void {
   const knee = findKnee(at, {
     p99MsMax,
     stepShare: STEP_SHARE,
-    // A rate of less than a few requests a second would show nothing.
+    // A rate below a few requests per second would measure nothing.
     fromPerSecond: Math.max(FROM_PER_SECOND, options.batch * REQUESTS_PER_SECOND_MIN),
     toPerSecond: TO_PER_SECOND,
     durationMs: options.durationMs,

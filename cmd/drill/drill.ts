@@ -9,7 +9,7 @@ import { register as run } from './run.ts';
 import { register as shrink } from './shrink.ts';
 import { register as swarm } from './swarm.ts';
 
-/** Adds `drill`. Each subcommand has a file in cmd/drill/. */
+/** Adds the `drill` command. Each subcommand has a file in cmd/drill/. */
 export function register(program: Command): void {
   const drill = program.command('drill');
   for (const add of [list, run, live, all, swarm, replay, shrink, report, capacity]) add(drill);

@@ -2,10 +2,13 @@ import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { readTextFile } from '../../server/system/text/text-file.ts';
 import { misuseOnError } from '../../tools/terminal/exit.ts';
 
-/** A record is written as one string, and Node has no longer ones. */
+/** Largest saved run that is read. It is written as one string, and Node has no longer strings. */
 const RECORD_BYTES_MAX = 512 * 2 ** 20;
 
-/** A run takes minutes, so a missing folder must be noticed before it begins. */
+/**
+ * Throws a usage error if `file`, the value of `flag`, can't be written. A run takes minutes, so a
+ * missing folder must be noticed before it starts.
+ */
 export function checkWritable(flag: string, file: string | undefined): void {
   if (file === undefined) return;
   const isNew = !existsSync(file);

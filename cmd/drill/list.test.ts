@@ -5,13 +5,13 @@ import { USUAL_ROLES } from '../../sim/testing/plan.ts';
 import { planOf } from './plan-flags.ts';
 
 describe('the drills', () => {
-  it('have names of their own that a shell takes as they are', () => {
+  it('have unique names that need no shell quoting', () => {
     const names = DRILLS.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
     for (const name of names) expect(name).toMatch(/^[a-z0-9-]+$/);
   });
 
-  it.each(DRILLS)('$name keeps its faults within its time, whatever that is', (drill) => {
+  it.each(DRILLS)('$name keeps its faults within the run, whatever its length', (drill) => {
     for (const durationMs of [drill.durationMs, 10_000, 20_011]) {
       const faults = drill.faults(durationMs, USUAL_ROLES);
       // In these drills the lack of cores is the fault.
@@ -24,7 +24,7 @@ describe('the drills', () => {
     }
   });
 
-  it.each(DRILLS)('$name demands something that can be refuted', (drill) => {
+  it.each(DRILLS)('$name has a bound that can fail', (drill) => {
     const { bounds = {}, hypothesis } = planOf(drill, {});
     expect(bounds).toEqual(
       drill.zone === 'sh1' ? { ...drill.bounds, rtoMs: undefined } : drill.bounds,

@@ -15,7 +15,7 @@ export function register(drill: Command): void {
     });
 }
 
-/** Gives each drill as it is on its usual topology. */
+/** Returns every built-in drill with its hypothesis, bounds and faults on its default topology. */
 function described() {
   return DRILLS.map((drill) => {
     const plan = planOf(drill, {});

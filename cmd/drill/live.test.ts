@@ -7,7 +7,7 @@ import { FAULT_KINDS } from '../../sim/plan/faults.ts';
 import { planOf } from './plan-flags.ts';
 
 describe('what can run live', () => {
-  it.each(DRILLS)('$name: its file says it, and its faults agree', (drill) => {
+  it.each(DRILLS)('$name: its notLive field agrees with its faults', (drill) => {
     expect(notLive(planOf(drill, { seed: '1' })).length > 0).toBe(drill.notLive !== null);
   });
 

@@ -19,11 +19,12 @@ interface Flags extends PlanFlags, OutputFlags {
 }
 
 /**
- * Servers, clients and links of a live run share one machine, while a drill's own rate is meant for
- * three zones.
+ * Cap on the default rate of a drill on real processes, in requests per second. Servers, clients
+ * and links then share one machine, whereas a drill's built-in rate is meant for three zones.
  */
 const RATE_MAX = 1_000;
 
+/** Adds `drill live`, which runs a drill on real server processes on this machine. */
 export function register(drill: Command): void {
   const command = drill
     .command('live <name-or-file>')
@@ -57,6 +58,7 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
   );
 }
 
+/** Returns the plan of the named drill, and the command line that repeats it. */
 async function planOfDrill(name: string, flags: Flags): Promise<[Plan, string]> {
   const own = await ownClusterOf(flags);
   const drill = drillOf(name, own);

@@ -66,7 +66,7 @@ describe.each([
   ['one unit', ONE_UNIT, 'osl2', 'grow', 'spare ones'],
   ['spare units', configOf(NORWAY, { spareUnits: 3 }), 'osl2', 'rolling-upgrade', 'older release'],
 ])('a cluster of %s', (_, config, leading, unfit, why) => {
-  it('loses the zone that leads most, and reads its own names in the report', async () => {
+  it('loses the zone that leads most, and has its zone names in the report', async () => {
     const report = run(await plan('zone-loss', config));
     expect(failed(report)).toEqual([]);
     expect(report.metrics.rtoMs).toBeGreaterThan(250);
@@ -118,7 +118,7 @@ it('keeps a placement that operators have made, and aims at its leaders', async 
   expect(notLive(await plan('zone-loss', FIVE))).toEqual([]);
 });
 
-it('assumes no arbiter unasked, and no election where none is due', async () => {
+it('assumes no arbiter unless asked to, and no election where none is expected', async () => {
   await expect(plan('arbiter-first-city-lost', ONE_UNIT)).rejects.toThrow('names no arbiter');
   const assumed = await plan('arbiter-first-city-lost', ONE_UNIT, { survive: 'city' });
   expect(assumed.hypothesis).toContain('The arbiter is assumed.');
@@ -173,7 +173,7 @@ describe("a cluster that can't survive the drill", () => {
       /candidacyCityMs, which is 900 to 1000/,
       configOf(NORWAY, { units: 1, consensus }),
     ],
-  ])('fails %s, and is told %s', async (name, advice, config) => {
+  ])('fails %s, with the advice %s', async (name, advice, config) => {
     const report = run(await plan(name, config));
     expect(failed(report).slice(-2)).toEqual(['recovery time', 'longest gap']);
     for (const text of [reportText(report), pageOf(report), jsonOf(report).advice])
@@ -193,7 +193,7 @@ it.each(['10', '100'])('measures one failover at %s requests a second', (rate) =
   expect(report.metrics.rtoMs).toBeLessThan(600);
 });
 
-describe("a plan of one's own", () => {
+describe('a custom plan', () => {
   const drill = (...args: string[]): Promise<Command> => {
     const command = new Command();
     register(command);

@@ -16,7 +16,7 @@ export interface ClusterFlags extends ServersFlags {
   readonly roundTrip?: readonly string[];
 }
 
-/** Somebody's own cluster, as far as a drill copies it. */
+/** The user's cluster as a drill models it: zones, servers, round trips, timeouts and units. */
 export interface OwnCluster extends Stage {
   readonly topology: Cluster;
 }
@@ -40,7 +40,10 @@ export function addClusterFlags(command: Command): Command {
   return withServers(command);
 }
 
-/** Gives null if the flags name no cluster. */
+/**
+ * Reads the user's cluster from a configuration file or from its running servers. Returns null if
+ * the flags name no cluster.
+ */
 export async function ownClusterOf(flags: ClusterFlags): Promise<OwnCluster | null> {
   const { config, running, servers, roundTrip = [] } = flags;
   if (config === undefined && !running && servers === undefined) {
@@ -54,7 +57,7 @@ export async function ownClusterOf(flags: ClusterFlags): Promise<OwnCluster | nu
 }
 
 function clusterOfFile(file: string): OwnCluster {
-  // The environment of this shell is not that of the server.
+  // Pass no environment: this shell's is not the server's.
   const config = misuseOnError('--config', () => loadConfig(file, {}, {}));
   const { units, spareUnits, copies, consensus, links } = config;
   const places = placesOf(config);
@@ -67,7 +70,10 @@ function clusterOfFile(file: string): OwnCluster {
   return { topology: { ...places, roundTrips, consensus }, units, spareUnits, copies };
 }
 
-/** A unit that is moving counts as arrived, and a drained zone as restored. */
+/**
+ * Builds the model of a running cluster from the topologies that its servers report. A unit that is
+ * moving counts as arrived, and a drained zone as restored.
+ */
 export function clusterOfViews(views: readonly Topology[]): OwnCluster {
   const view = registryViewOf(views);
   const places = placesOf(view);
@@ -77,7 +83,7 @@ export function clusterOfViews(views: readonly Topology[]): OwnCluster {
       .flatMap(({ zone, timing }) => (zone === from.name ? (timing?.roundTrips ?? []) : []))
       .flatMap(({ serverId, ms }) => (zoneOf(serverId) === to.name ? [ms] : []));
   const roundTrips = pairsOfZones(places.zones).flatMap(([a, b]): RoundTrip[] => {
-    // The shortest has waited least in the servers.
+    // Take the shortest measurement, which includes the least queueing in the servers.
     const ms = Math.round(10 * Math.min(...measured(a, b), ...measured(b, a))) / 10;
     return Number.isFinite(ms) ? [{ zones: [a.name, b.name], ms }] : [];
   });
@@ -109,7 +115,7 @@ function timeoutsOf(timing: NonNullable<Topology['timing']>): NonNullable<Cluste
   };
 }
 
-/** No address gets into a plan, and no zone that has no server yet. */
+/** Returns the zones and servers for a plan, without addresses and without empty zones. */
 function placesOf({ zones, servers }: Pick<Cluster, 'zones' | 'servers'>): Cluster {
   return {
     zones: zones

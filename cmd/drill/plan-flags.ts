@@ -16,7 +16,7 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
 import { addClusterFlags, type ClusterFlags, type OwnCluster } from './own-cluster.ts';
 
-/** Flags can change these parts of a drill. */
+/** Command-line flags that override a built-in drill's settings, as unparsed strings. */
 export interface PlanFlags extends ClusterFlags {
   readonly seed?: string;
   readonly rate?: string;
@@ -44,7 +44,9 @@ export function addPlanFlags(command: Command): Command {
   return addClusterFlags(command);
 }
 
-/** The drill would show nothing about this cluster. */
+/**
+ * Thrown if a drill doesn't apply to the user's cluster, such as a zone loss with only one zone.
+ */
 export class UnfitError extends MisuseError {
   readonly why: string;
 
@@ -54,6 +56,7 @@ export class UnfitError extends MisuseError {
   }
 }
 
+/** Returns the built-in drill of that name, or throws a usage error that lists all names. */
 export function drillOf(name: string, own: OwnCluster | null = null): Drill {
   const drills = drillsWith((own?.topology.zones ?? ZONES).map((zone) => zone.name));
   const drill = drills.find((candidate) => candidate.name === name);
@@ -62,7 +65,10 @@ export function drillOf(name: string, own: OwnCluster | null = null): Drill {
   throw new MisuseError(`there is no drill '${name}'; there are ${known}`);
 }
 
-/** Gives the drill's plan with the changes that the flags make. Throws `UnfitError`. */
+/**
+ * Builds a drill's plan, with the overrides from the flags, on the user's cluster if one is given.
+ * Throws `UnfitError` if the drill doesn't apply to that cluster.
+ */
 export function planOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null = null): Plan {
   const durationMs =
     flags.duration === undefined ? drill.durationMs : parseDuration('--duration', flags.duration);
@@ -79,7 +85,7 @@ export function planOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null = 
     load,
     faults: [],
   });
-  // A configuration does not tell whether there is an arbiter, so the user must ask for one.
+  // A configuration file doesn't say whether there is an arbiter, so the user must ask for one.
   const isAssumed = drill.arbiter && flags.config !== undefined && flags.survive === 'city';
   const plan: Plan = {
     ...withSeedAndRate(calm, flags),
@@ -114,7 +120,9 @@ export function withSeedAndRate(plan: Plan, { seed, rate }: PlanFlags): Plan {
   };
 }
 
-/** The names of a topology and of weights are not checked yet. */
+/**
+ * Returns the plan's fields that describe the cluster. Names of topology and weights are unchecked.
+ */
 function stageOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null) {
   const survives = flags.survive ?? (own ?? drill).survives ?? 'zone';
   if (survives !== 'zone' && survives !== 'city')
@@ -123,7 +131,7 @@ function stageOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null) {
     throw new MisuseError('your cluster has its own zones: leave out --topology and --weights');
   const { topology = drill.topology, weights = drill.weights } = flags;
   const counts = unitsOf(own ?? drill, flags);
-  // A placement says nothing about another number of units.
+  // The placements are meaningless for a different number of units.
   const cluster = own && (counts.units === own.units ? own.topology : unplaced(own.topology));
   return {
     ...(own === null ? { topology, weights } : { topology: cluster, copies: own.copies }),
@@ -132,7 +140,7 @@ function stageOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null) {
   };
 }
 
-/** Either flag replaces both numbers. */
+/** Returns the numbers of units and spare units. Either flag overrides both defaults. */
 function unitsOf(usual: UnitCounts, { units, spareUnits }: PlanFlags): UnitCounts {
   return parseUnits({
     units: units ?? impliedUnits(spareUnits) ?? `${usual.units}`,
@@ -140,7 +148,7 @@ function unitsOf(usual: UnitCounts, { units, spareUnits }: PlanFlags): UnitCount
   });
 }
 
-/** Gives the command that runs a drill's plan again. */
+/** Returns the command line that runs a built-in drill's plan again. */
 export function commandOf(
   plan: Plan,
   flags: PlanFlags = {},
@@ -162,7 +170,7 @@ export function commandOf(
   ].join(' ');
 }
 
-/** Writes those of these flags that were given as a shell takes them. */
+/** Formats those flags in `names` that were given as shell arguments, such as `--seed 7`. */
 export function flagTexts(flags: PlanFlags, names: readonly (keyof PlanFlags)[]): string[] {
   return names.flatMap((name) => {
     const flag = `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
@@ -172,6 +180,7 @@ export function flagTexts(flags: PlanFlags, names: readonly (keyof PlanFlags)[])
   });
 }
 
+/** Validates a plan, and reports its problems as a usage error. */
 function checked(plan: unknown): Plan {
   try {
     return parsePlan(plan);

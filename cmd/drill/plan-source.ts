@@ -15,7 +15,7 @@ import { CLUSTER_FLAGS, flagTexts, type PlanFlags, withSeedAndRate } from './pla
 
 const SEED_MAX = 0xffff_ffff;
 
-/** Gives the plan that the swarm draws from a seed, or that a file holds. */
+/** Returns the random plan of a seed if `source` is a number, else the plan in that file. */
 export function planFrom(source: string): Plan {
   if (/^\d+$/.test(source)) return drawPlan(parseWhole('the seed', source, SEED_MAX));
   let text: string;
@@ -40,12 +40,15 @@ export function planFrom(source: string): Plan {
   }
 }
 
-/** No drill has a dot or a slash in its name. */
+/** Whether the argument is a file name. No drill has a dot or a slash in its name. */
 export function isPlanFile(name: string): boolean {
   return /[./]/.test(name);
 }
 
-/** Gives the plan of a file for `drill run` or `drill live`, and the command that repeats it. */
+/**
+ * Returns the plan in a file, with `--seed` and `--rate` applied, and the command line that repeats
+ * it. Other plan flags are refused. `command` is `run` or `live`.
+ */
 export function planOfFile(file: string, flags: PlanFlags, command: string): [Plan, string] {
   const fixed = ['duration', 'units', 'spareUnits', 'topology', 'weights', 'survive'] as const;
   const [refused] = flagTexts(flags, [...fixed, ...CLUSTER_FLAGS]);
@@ -56,8 +59,9 @@ export function planOfFile(file: string, flags: PlanFlags, command: string): [Pl
 }
 
 /**
- * A plan with a drill's name, and no hypothesis or bounds of its own, has those of the drill. It must
- * never pass without them, so a mistyped name is refused.
+ * Adds the hypothesis and bounds of the built-in drill that a plan is named after, unless the plan
+ * has either. A near miss of a drill's name is refused, because the plan would otherwise pass
+ * without any bounds.
  */
 function withClaim(plan: Plan): Plan {
   if (plan.hypothesis !== undefined || plan.bounds !== undefined) return plan;

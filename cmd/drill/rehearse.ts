@@ -5,8 +5,8 @@ import { stepPlan } from '../../sim/run/run-plan.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
 
 /**
- * Runs a plan in this process and shows its progress. An interrupt ends it between two simulated
- * seconds.
+ * Simulates a plan in this process, and shows progress. `signal` is checked about once per
+ * simulated second.
  */
 export async function rehearse(
   plan: Plan,
@@ -27,7 +27,7 @@ export async function rehearse(
     if (at.phase === phase) progress.update(text);
     else if (phase !== '') progress.step(text);
     phase = at.phase;
-    // Signals are delivered between turns of the event loop.
+    // Signals are delivered only between iterations of the event loop.
     await turn();
     signal.throwIfAborted();
   }

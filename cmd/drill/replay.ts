@@ -5,6 +5,7 @@ import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { planFrom } from './plan-source.ts';
 import { addOutputFlags, type OutputFlags, runAndTell } from './run.ts';
 
+/** Adds `drill replay`, which simulates the random plan of a seed, or a plan from a file. */
 export function register(drill: Command): void {
   const command = drill.command('replay <seed-or-file>').option('--json', 'print one line of JSON');
   addOutputFlags(command).action((source: string, flags: OutputFlags) =>

@@ -36,7 +36,7 @@ describe('drill report', () => {
     return join(folder, name);
   };
 
-  it('makes of a drill that was run a page with the figures of its JSON line', () => {
+  it('turns a saved run into a page with the metrics of its JSON line', () => {
     const whole = planOf(serverCrash, { seed: '3', rate: '200', duration: '2s', units: '2' });
     const plan = { ...whole, load: { ...whole.load, accounts: 200 } };
     const record = judgedBy(plan, 'drill run server-crash');

@@ -14,6 +14,7 @@ interface Flags {
   readonly output?: string;
 }
 
+/** Adds `drill report`, which makes HTML reports of runs that were saved with `--record`. */
 export function register(drill: Command): void {
   drill
     .command('report <record...>')

@@ -22,13 +22,14 @@ interface Flags extends PlanFlags, OutputFlags {
   readonly plan?: string;
 }
 
-/** These flags say how the verdict is given. */
+/** Flags for a run's output: JSON instead of text, an HTML report file, a saved run record. */
 export interface OutputFlags {
   readonly json?: true;
   readonly report?: string;
   readonly record?: string;
 }
 
+/** Adds `drill run`, which simulates a built-in drill or a plan from a file. */
 export function register(drill: Command): void {
   const command = drill
     .command('run <name-or-file>')
@@ -61,13 +62,14 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
   );
 }
 
+/** Returns the plan of the named drill, and the command line that repeats it. */
 async function planOfDrill(name: string, flags: Flags): Promise<[Plan, string]> {
   const own = await ownClusterOf(flags);
   const plan = planOf(drillOf(name, own), flags, own);
   return [plan, commandOf(plan, flags)];
 }
 
-/** Runs the plan in the simulator and prints the verdict. */
+/** Simulates the plan, prints the verdict, and writes the files that the flags ask for. */
 export function runAndTell(
   plan: Plan,
   judged: Judged,
@@ -77,7 +79,10 @@ export function runAndTell(
   return tell(judged, flags, (progress) => rehearse(plan, progress, signal));
 }
 
-/** Runs a drill, and prints and saves its verdict. */
+/**
+ * Calls `run`, prints the verdict, and writes the files that the flags ask for. Sets the exit code
+ * if the run fails.
+ */
 export async function tell(
   judged: Judged,
   flags: OutputFlags,

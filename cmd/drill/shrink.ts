@@ -15,6 +15,7 @@ interface Flags {
   readonly output?: string;
 }
 
+/** Adds `drill shrink`, which minimizes a failing plan while the same check still fails. */
 export function register(drill: Command): void {
   drill
     .command('shrink <seed-or-file>')
@@ -55,8 +56,8 @@ async function search(
 }
 
 /**
- * Gives the names of failed checks. Findings of a checker come first, because missed bounds may be
- * their consequence.
+ * Simulates the plan, and returns the names of the checks that failed. Safety violations come
+ * first, because missed bounds may be their consequence.
  */
 async function failedChecks(
   plan: Plan,

@@ -22,7 +22,10 @@ interface Flags extends Partial<Readonly<Record<SmallPlans, true>>> {
 
 const SEED_MAX = 0xffff_ffff;
 const TEXT_MAX = 500;
-/** Each kind of small plans has a flag, which excludes the others. */
+/**
+ * Help text for each flag that restricts the swarm to one kind of small plan. The flags are
+ * mutually exclusive.
+ */
 const SMALL_RUNS: Readonly<Record<SmallPlans, string>> = {
   contended: 'in which all clients use the same few accounts',
   promotions: 'that end with a promotion',
@@ -31,6 +34,7 @@ const SMALL_RUNS: Readonly<Record<SmallPlans, string>> = {
   disks: 'in which the disk of one server damages any pages',
 };
 
+/** Adds `drill swarm`, which simulates one random plan per seed, and saves those that fail. */
 export function register(drill: Command): void {
   const command = drill
     .command('swarm')
@@ -68,7 +72,7 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
     return runPlans(plansOf(from, seeds, flags), jobs, take, signal);
   });
   const summary = summaryOf(results, from, Math.round((performance.now() - startMs) / 1_000));
-  // A few plans may have no effect. If most have none, the swarm has shown nothing.
+  // In a few plans no fault may take effect. If that is so in most, the swarm has tested nothing.
   const hasShown = summary.without_effect.length * 2 <= seeds;
   const ok = failed === 0 && hasShown;
   console.log(flags.json ? JSON.stringify({ ...summary, ok }) : summaryText(summary));
@@ -83,7 +87,7 @@ function* plansOf(from: number, seeds: number, flags: Flags): Generator<Plan> {
   }
 }
 
-/** Saves the plan to a file, and prints the command that replays it. */
+/** Saves a failed plan to a file, and prints the failure and the command that replays it. */
 function tellFailure({ plan, failed }: PlanResult, folder: string, progress: Progress): void {
   mkdirSync(folder, { recursive: true });
   const file = join(folder, `swarm-${plan.seed}.json`);

@@ -22,7 +22,7 @@ export const badDisk: Drill = {
   load: USUAL_LOAD,
   faults: (durationMs, { leading: zone }) => [
     between(durationMs, 1 / 5, 1 / 5, { ...CORRUPTION, at: { zone } }),
-    // The second time, it is a start that meets the damage.
+    // The second corruption happens while the server is down, so that it meets it at startup.
     between(durationMs, 3 / 5, 2 / 3, { kind: 'crash', at: { zone } }),
     between(durationMs, 3 / 5, 3 / 5, { ...CORRUPTION, at: { zone } }),
   ],

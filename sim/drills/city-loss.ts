@@ -12,6 +12,7 @@ export const citySilent = drillOf('city-silent', 'it falls silent', 2_000, (role
   loseMainCity(roles, atMs, null),
 );
 
+/** Builds a drill in which a whole city is lost for good, and service resumes within `withinMs`. */
 function drillOf(
   name: string,
   how: string,
@@ -36,7 +37,7 @@ function drillOf(
   };
 }
 
-/** The worst loss is that which stops the most units, or else that of the leading city. */
+/** Returns the city whose loss stops the most units. The leading city wins a tie. */
 function victimOf(roles: Roles): string {
   const left = (city: string): number => unitsLeftWithout(roles, city);
   return [roles.mainCity, ...roles.cities].sort((a, b) => left(a) - left(b))[0]!;

@@ -3,49 +3,69 @@ import type { LoadPlan, Plan, TimedFault } from '../plan/plan.ts';
 import type { TopologyName, WeightsName } from '../world/topologies.ts';
 import { type Roles, rolesOf } from './roles.ts';
 
-/** A drill says what is expected to hold, what is done to the cluster, and what would refute it. */
+/**
+ * A failure drill (chaos experiment): a hypothesis, the load and faults that test it, and the
+ * bounds that would refute it.
+ */
 export interface Drill {
   readonly name: string;
-  /** The run can refute this one sentence. */
+  /** One sentence that says what should hold, and that a run can refute. */
   readonly hypothesis: string | ((roles: Roles, bounds: Bounds) => string);
-  /** The drill is about this zone, whatever its role. */
+  /**
+   * The zone that the drill targets, if it is fixed by name instead of by its role in the cluster.
+   */
   readonly zone?: string;
   readonly topology: TopologyName;
   readonly weights: WeightsName;
-  /** Commits need two cities, as in a plan. */
+  /** If set, each commit must be stored in two cities. */
   readonly survives?: 'city';
+  /** If set, an object-store bucket (the arbiter) decides which of two cities may go on alone. */
   readonly arbiter?: true;
   readonly units: number;
   readonly spareUnits?: number;
   readonly durationMs: number;
-  /** Servers share so many cores, as in a plan. */
+  /**
+   * Number of CPU cores that all servers share; may be a fraction. If unset, each thread has its
+   * own.
+   */
   readonly cores?: number;
   readonly load: LoadPlan;
-  /** The run may last longer or shorter than the drill itself. */
+  /**
+   * Returns the faults for a run of `durationMs`, which may differ from the drill's default length.
+   */
   faults(durationMs: number, roles: Roles): readonly TimedFault[];
-  /** Says why the drill does not apply to somebody's own cluster. Null means that it does. */
+  /** Returns why the drill doesn't apply to a user's cluster, or null if it does. */
   readonly unfit?: (roles: Roles) => string | null;
-  /** No leader must be lost, so the bounds don't allow for a remote election. */
+  /**
+   * Set if the drill should cause no failover election, so that its bounds are not relaxed for a
+   * slow election in a remote city.
+   */
   readonly needsNoElection?: true;
-  /** Bounds are set before the run. */
+  /**
+   * Pass criteria for the default length and topology. `criteriaFor` scales them to an actual run.
+   */
   readonly bounds: Bounds;
-  /** The text says why real processes can't have this drill. Null means that they can. */
+  /** Why the drill can't be run on real processes, or null if it can. */
   readonly notLive: string | null;
 }
 
-/** A failover to a remote city may take 2 s, as in `city-silent`, where a near one may take 0.8 s. */
+/** Factor by which bounds are relaxed if a remote city must take over: 2 s instead of 0.8 s. */
 const FAR_TIMES = 2.5;
-/** With fewer requests a second for each unit, one slow request decides a window of 100 ms. */
+/**
+ * Lowest rate per unit, in requests per second, at which availability has a bound. Below it, a
+ * single slow request would decide a 100 ms window.
+ */
 const WINDOWS_PER_SECOND_MIN = 50;
 
 /**
- * Fits a drill's hypothesis and bounds to a run. They follow the layout and never the timeouts,
- * which are on trial. A fault takes its time however long the run is, so it may take a larger share
- * of a shorter one, and of one in which the leading zone has more than half of the units.
+ * Returns a drill's hypothesis and bounds, scaled to a plan. They depend on the cluster's layout,
+ * but never on its timeouts, which are under test. A failover takes a fixed time, so more
+ * unavailability is allowed in a shorter run, and if the leading zone leads more than half of the
+ * units.
  */
 export function claimOf(drill: Drill, plan: Plan): Required<Pick<Plan, 'hypothesis' | 'bounds'>> {
   const roles = rolesOf(plan);
-  // The bounds of drills about cities allow for the distance already.
+  // The bounds of drills about cities already allow for the distance.
   const isAboutZones = drill.survives === undefined && drill.bounds.banks === undefined;
   const hasFailover = !roles.following.includes(drill.zone ?? roles.leading);
   const elects = hasFailover && !drill.needsNoElection;

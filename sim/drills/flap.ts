@@ -10,9 +10,7 @@ import {
 import { needsThreeZones } from './roles.ts';
 
 const EVERY_MS = 1_000;
-/**
- * The cut is shorter than the others wait before they elect, so the old leaders go on each time.
- */
+/** Length of each partition. It is below the election timeout, so the leaders stay in place. */
 const CUT_MS = 200;
 
 export const flap: Drill = {
@@ -31,8 +29,8 @@ export const flap: Drill = {
     ).flat();
   },
   unfit: needsThreeZones,
-  // Half of the units are cut for 0.2 of each second of a third of the run, and begin anew each
-  // time.
+  // Half of the units are cut off for 0.2 s of each second during a third of the run, and must
+  // resume each time.
   bounds: { availability: 0.9, answeredWithin2s: ANSWERED_WITHIN_2S, longestGapMs: ZONE_SILENT_MS },
   needsNoElection: true,
   notLive: null,

@@ -16,11 +16,11 @@ export const grow: Drill = {
     const moves = between(durationMs, 0.5, 1, { kind: 'balance' });
     const lostMs = Math.round(durationMs / 6);
     return [
-      // Units that are not placed yet would be copied to every new server.
+      // Place the units first: unplaced units would be copied to every new server.
       between(durationMs, 0, 0.1, { kind: 'balance' }),
       ...roles.zones.map((zone) => between(durationMs, 0.1, 0.5, { kind: 'add server', zone })),
       moves,
-      // The zone goes while the first copy is on its way.
+      // Lose the zone while the first snapshot is being sent.
       ...loseZone(roles, moves.atMs + Math.min(200, lostMs), lostMs),
     ];
   },

@@ -35,7 +35,7 @@ import { starved } from './starved.ts';
 import { zoneLoss, zoneLossOf } from './zone-loss.ts';
 import { zoneLossAndReturn } from './zone-loss-and-return.ts';
 
-/** `drill list` shows drills in this order. */
+/** All built-in drills, in the order in which `drill list` shows them. */
 export const DRILLS: readonly Drill[] = [
   serverCrash,
   zoneLoss,
@@ -77,7 +77,7 @@ export const DRILLS: readonly Drill[] = [
   arbiterCityCutOff,
 ];
 
-/** Gives the drills with the loss of each of these zones, in place of hz2 and sh1. */
+/** Returns all drills, with a zone-loss drill for each of `zones` instead of the default ones. */
 export function drillsWith(zones: readonly string[]): Drill[] {
   return DRILLS.filter(({ zone }) => zone === undefined).flatMap((drill) =>
     drill === zoneLoss ? [drill, ...zones.map((zone) => zoneLossOf(zone))] : [drill],

@@ -2,7 +2,10 @@ import type { Drill } from './drill.ts';
 import { ANSWERED_WITHIN_2S, between, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
 import { needsThreeZones, type Roles } from './roles.ts';
 
-/** A unit may lose its leader while it hands the lead over, and then has both pauses. */
+/**
+ * Longest outage allowed for a unit. It may lose its leader during a leadership transfer, and then
+ * suffers both pauses.
+ */
 const GAP_MS = 1_500;
 
 export const moveEveryUnit: Drill = {
@@ -17,7 +20,7 @@ export const moveEveryUnit: Drill = {
   faults: (durationMs, roles) => {
     const moves = between(durationMs, 0.2, 1, { kind: 'move', place: 0 });
     const lostMs = Math.round(durationMs / 6);
-    // The first zone goes while the first copies are on their way.
+    // Lose the first zone while the first snapshots are being sent.
     const firstMs = moves.atMs + Math.min(200, lostMs);
     return [
       moves,
@@ -50,6 +53,7 @@ export const moveUnit: Drill = {
   notLive: moveEveryUnit.notLive,
 };
 
+/** Returns why the cluster has no server that a leader's replica could move to, or null. */
 function needsRoom(roles: Roles): string | null {
   const { topology, zones, following } = roles;
   const isSingle = (name: string): boolean =>

@@ -2,11 +2,14 @@ import type { Drill } from './drill.ts';
 import { MINUTE_MS, USUAL_LOAD } from './parts.ts';
 import { needsThreeServers } from './roles.ts';
 
-/** With the costs in costs.json, three servers answer some 32,000 requests a second on one core. */
+/**
+ * Extra requests per second during the surge: 3 times the 32,000 or so that three servers answer on
+ * one core, with the costs in costs.json.
+ */
 const SURGE_PER_SECOND = 96_000;
 /**
- * Whoever pays at a counter waits no longer. What had no turn by then is not sent any more, and
- * nobody knows what became of the rest.
+ * Time after which a client gives up on a request, like a customer at a counter. A request that is
+ * still queued then is never sent, and the outcome of one that was sent is unknown.
  */
 const PATIENCE_MS = 4_000;
 
@@ -29,7 +32,7 @@ export const overload: Drill = {
   unfit: needsThreeServers,
   bounds: {
     leadersMoved: 0,
-    // These had begun when their client's time was over. In most runs it is a few in a thousand.
+    // Requests that were in flight when their client timed out: usually a few in 1,000.
     unknown: 0.01,
     timesSent: 1.2,
     surgeGoodput: 0.8,

@@ -3,9 +3,9 @@ import type { Direction, Fault } from '../plan/faults.ts';
 import type { LoadPlan, TimedFault } from '../plan/plan.ts';
 import type { Roles } from './roles.ts';
 
-/** Drills share the usual load, what the design promises, and zones that fall silent. */
+/** What the drills share: the default load, the guaranteed bounds, and builders for faults. */
 
-/** Most of the 10,000 requests a second are plain transfers. */
+/** The default load of a drill: 10,000 requests per second, mostly simple transfers. */
 export const USUAL_LOAD: LoadPlan = {
   perSecond: 10_000,
   accounts: 10_000,
@@ -21,24 +21,32 @@ export const USUAL_LOAD: LoadPlan = {
 export const MINUTE_MS = 60_000;
 
 /**
- * Units are served again so soon after a process is known to be dead, and after a zone just falls
- * silent, as docs/concepts/guarantees.md promises.
+ * Guaranteed recovery time after a server's process dies and its peers see the connections close.
+ * See docs/concepts/guarantees.md.
  */
 export const PROCESS_KILLED_MS = 300;
+/** Guaranteed recovery time after a zone stops responding without closing any connection. */
 export const ZONE_SILENT_MS = 800;
-/** The minute in which a zone goes must have this availability. */
+/** Minimum availability over a minute in which a zone is lost. */
 export const AVAILABILITY = 0.99;
+/** Minimum fraction of requests that are answered within 2 s. */
 export const ANSWERED_WITHIN_2S = 0.999;
 /**
- * A zone that is back catches up, keeps up for 3 s, and then each server gives a leader back in
- * half a second.
+ * Time allowed for a recovered zone to regain its leaders. It must catch up and keep up for 3 s,
+ * and then each server hands back one leader every 0.5 s.
  */
 export const FAIL_BACK_MS = 15_000;
 
-/** Lines go just before the power, so that nobody is told that a process has ended. */
+/**
+ * Delay between cutting a zone's links and cutting its power, so that no peer sees a connection
+ * close.
+ */
 export const DARK_MS = 1;
 
-/** The zone loses its power and its lines. */
+/**
+ * Returns the faults of a silent zone outage: its links are cut, then its power. A `forMs` of null
+ * lasts until the load ends.
+ */
 export function loseZone(
   roles: Roles,
   atMs: number,
@@ -51,6 +59,7 @@ export function loseZone(
   ];
 }
 
+/** Returns the faults of a silent outage of the leading city: its links are cut, then its power. */
 export function loseMainCity(roles: Roles, atMs: number, forMs: number | null): TimedFault[] {
   const city = roles.mainCity;
   return [
@@ -59,7 +68,7 @@ export function loseMainCity(roles: Roles, atMs: number, forMs: number | null): 
   ];
 }
 
-/** The lines are cut both ways, and the servers go on. */
+/** Returns faults that partition `links` while the servers keep running. */
 export function isolate(
   lines: readonly Direction[],
   atMs: number,
@@ -68,7 +77,7 @@ export function isolate(
   return lines.map((line) => ({ atMs, forMs, what: { kind: 'cut', ...line } }));
 }
 
-/** Gives the lines from a zone to all others. */
+/** Returns the network links from a zone to every other zone. */
 export function zoneLines({ zones }: Pick<Roles, 'zones'>, zone: string): Direction[] {
   return zones.filter((to) => to !== zone).map((to) => ({ from: { zone }, to: { zone: to } }));
 }
@@ -81,7 +90,7 @@ export function recoveryText({ rtoMs, longestGapMs }: Bounds): string {
   return `${(rtoMs ?? longestGapMs)! / 1_000} s`;
 }
 
-/** The fault begins and ends at shares of the run. */
+/** Schedules a fault from `from` to `to`, which are fractions (0 to 1) of the run's length. */
 export function between(durationMs: number, from: number, to: number, what: Fault): TimedFault {
   const atMs = Math.round(durationMs * from);
   return { atMs, forMs: Math.round(durationMs * to) - atMs, what };

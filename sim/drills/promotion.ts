@@ -4,13 +4,21 @@ import type { Drill } from './drill.ts';
 import { between, loseMainCity, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
 import { needsFollowingCity, needsMajorityInOneCity, type Roles } from './roles.ts';
 
-/** These operators confirm a promotion this long after the first city has fallen silent. */
+/**
+ * Time that operators take to confirm a disaster promotion after the first city stops responding.
+ */
 const DECIDED_MS = 1_000;
+/** Time allowed from the operators' confirmation until the promoted server books transfers. */
 const PROMOTED_MS = 15_000;
+/** How long the far server must be isolated before it promotes itself. */
 const WHEN_ALONE_MS = 30_000;
+/** Bounds for a first city that resumes on its own, with the arbiter's consent. */
 const GOES_ON = { rtoMs: 5_000, longestAnswerMs: 5_000 } as const;
 
-/** A single server must work off all that has fallen due while no city could book. */
+/**
+ * Settings shared by the drills that lose a city. The rate is low, because a single server must
+ * work off the whole backlog of the outage.
+ */
 const FRAME = {
   topology: '1-1-1',
   weights: '1:1:0',
@@ -97,7 +105,10 @@ function promote(atMs: number): TimedFault {
   return { atMs, forMs: null, what: { kind: 'promote' } };
 }
 
-/** A run of less than a minute has no time for the usual wait. */
+/**
+ * Returns the fault in which the far server promotes itself once it has been isolated for 30 s, or
+ * for half of the run if that is shorter.
+ */
 function promoteWhenAlone(atMs: number, durationMs: number): TimedFault {
   const whenAloneMs = Math.min(WHEN_ALONE_MS, Math.round(durationMs / 2));
   return { atMs, forMs: null, what: { kind: 'promote', whenAloneMs } };

@@ -15,29 +15,43 @@ import type { Target } from '../plan/faults.ts';
 import { citiesOf, cityOf } from '../world/topologies.ts';
 
 /**
- * Drills name their victims by these roles, so that they fit any cluster. Spare units don't count
- * for who leads most. Where a cluster is too small, one zone or city has several roles.
+ * A cluster's servers, zones and cities by the role they play. Drills choose their victims by role,
+ * so that they fit any cluster. Spare (nearly empty) units don't count towards who leads most. In a
+ * small cluster, one zone or city has several roles.
  */
 export interface Roles {
   readonly topology: Topology;
   readonly zones: readonly string[];
   readonly cities: readonly string[];
-  /** The server that leads most. */
+  /**
+   * The server that leads the most units, as a fault target. With spare units: the leader of a busy
+   * unit in the leading zone.
+   */
   readonly server: Target;
-  /** The zone that leads most, and its share of the units. */
+  /** The zone that leads the most units. */
   readonly leading: string;
+  /** Fraction of the non-spare units that the leading zone leads. */
   readonly leadingShare: number;
-  /** Of the other zones this one leads most, or else is nearest. */
+  /** The zone that leads the second most units. A tie goes to the leading zone's city. */
   readonly second: string;
-  /** These zones lead no unit. The farthest comes first. */
+  /** The zones that lead no unit, those outside the leading zone's city first. */
   readonly following: readonly string[];
-  /** The city of the leading zone, and the other one that leads least. */
+  /** The city of the zone that leads the most units. */
   readonly mainCity: string;
+  /**
+   * The city of the zone that leads the fewest units outside `mainCity`; `mainCity` if it is alone.
+   */
   readonly farCity: string;
-  /** Only servers with the long election timeout can replace some leader of the leading zone. */
+  /**
+   * Whether some unit of the leading zone can fail over only to servers in a remote city, which
+   * have the long election timeout.
+   */
   readonly failsOverFar: boolean;
 }
 
+/**
+ * Works out the roles of a cluster's zones and cities while all units have their preferred leader.
+ */
 export function rolesOf(stage: Stage): Roles {
   const topology = restingOf(stage);
   const siteOf = sitesOf(topology);
@@ -73,7 +87,10 @@ export function votersOf(topology: Topology, unit: number): readonly ServerId[] 
   return placementOf(topology, unit)?.servers ?? topology.servers.map(({ id }) => id);
 }
 
-/** Operators would promote a server of the far city that holds all units, if there is one. */
+/**
+ * Returns the server in `city` that operators would promote after a disaster: one that holds all
+ * units, or else the city's first.
+ */
 export function farServerOf(
   topology: Topology,
   city: string,
@@ -85,7 +102,7 @@ export function farServerOf(
   return (full ?? far[0])?.id;
 }
 
-// Each of these says what a cluster lacks for a drill, or null.
+// Each `needs…` function returns what a cluster is missing for a drill, or null if nothing.
 
 export function needsThreeZones({ zones }: Roles): string | null {
   return zones.length >= 3
@@ -120,11 +137,12 @@ export function needsFarMinority(roles: Roles): string | null {
   return needsTwoCities(roles) ?? (goesOnWithout(roles, farCity) ? null : why);
 }
 
+/** Whether at least one unit keeps a quorum if `city` is lost. */
 export function goesOnWithout(roles: Roles, city: string): boolean {
   return unitsLeftWithout(roles, city) > 0;
 }
 
-/** Counts the units that keep a majority. */
+/** Returns the number of units that keep a quorum if `city` is lost. */
 export function unitsLeftWithout({ topology }: Roles, city: string): number {
   const siteOf = sitesOf(topology);
   const isLeft = (id: ServerId): boolean => siteOf(id)!.city !== city;

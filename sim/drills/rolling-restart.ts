@@ -3,9 +3,11 @@ import type { Drill } from './drill.ts';
 import { AVAILABILITY, between, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './parts.ts';
 import { needsThreeZones } from './roles.ts';
 
-/** The zones take turns within this share of the run, and the other shares are those of a turn. */
+/** Fraction of the run over which the restarts are spread, in one equal time slot per zone. */
 const TURNS = 0.75;
+/** When a zone is stopped and started again, as fractions of its time slot. */
 const STOPPED = { from: 0.3, to: 0.55 };
+/** When a zone's drain ends, as a fraction of its time slot. */
 const RESTORED = 0.7;
 
 export const rollingRestart: Drill = {
@@ -22,7 +24,7 @@ export const rollingRestart: Drill = {
       const at = (share: number) => (i + 0.2 + share) * (TURNS / zones.length);
       const { from, to } = STOPPED;
       const stop = between(durationMs, at(from), at(to), { kind: 'stop', at: { zone } });
-      // A zone that leads nothing has nothing to be drained of.
+      // A zone that leads nothing needs no drain.
       if (following.includes(zone)) return [stop];
       return [between(durationMs, at(0), at(RESTORED), { kind: 'drain', zone }), stop];
     }),

@@ -4,7 +4,10 @@ import type { Drill } from './drill.ts';
 import { AVAILABILITY, between, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './parts.ts';
 import type { Roles } from './roles.ts';
 
-/** Servers restart one after the other. After the last upgrade the units take the new version. */
+/**
+ * Returns an upgrade of each server, and then one downgrade. The downgrade must be refused, because
+ * the cluster version rises after the last upgrade.
+ */
 function stepsOf({ topology: { servers } }: Roles): Fault[] {
   return [
     ...servers.map(({ id }): Fault => ({ kind: 'upgrade', at: { server: id } })),
@@ -12,7 +15,7 @@ function stepsOf({ topology: { servers } }: Roles): Fault[] {
   ];
 }
 
-/** Each server is down for this share of its turn. */
+/** Fraction of its time slot for which each server is down. */
 const DOWN = 0.25;
 
 export const rollingUpgrade: Drill = {

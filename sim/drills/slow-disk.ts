@@ -8,7 +8,7 @@ import {
   ZONE_SILENT_MS,
 } from './parts.ts';
 
-/** A sync takes some 0.2 s or more. */
+/** Slowdown factor of the disk. A sync then takes about 0.2 s or more. */
 const TIMES = 1_000;
 
 export const slowDisk: Drill = {

@@ -11,7 +11,9 @@ import {
 
 export const zoneLoss = zoneLossOf();
 
-/** Each zone has a drill of its own. Without a name it is the zone that leads most. */
+/**
+ * Returns the drill that loses `zone` for good. The default is the zone that leads the most units.
+ */
 export function zoneLossOf(zone?: string): Drill {
   return {
     name: zone === undefined ? 'zone-loss' : `zone-loss-${zone}`,

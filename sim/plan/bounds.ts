@@ -4,47 +4,70 @@ import { SHARE } from './faults.ts';
 const MS = z.number().min(0);
 const COUNT = z.int().min(0);
 
-/** The verdict demands only what is said here, but safety always, see sim/check/. */
+/**
+ * Schema of a run's pass criteria (bounds). An absent bound is not checked. The safety checks in
+ * sim/check/ always apply.
+ */
 export const BOUNDS = z.strictObject({
-  /** At least this share of (unit, 100 ms) pairs must have a success. */
+  /** Minimum fraction of 100 ms windows, counted per unit, in which a request succeeded. */
   availability: SHARE.exactOptional(),
-  /** At least this share of requests must have a final answer within 2 s of their due time. */
+  /** Minimum fraction of requests that are answered within 2 s of their scheduled time. */
   answeredWithin2s: SHARE.exactOptional(),
-  /** A unit that was hit may go without a success for so long at the most. */
+  /**
+   * Longest time for which any unit may be without a leader, or have writes waiting without a
+   * success.
+   */
   longestGapMs: MS.exactOptional(),
-  /** Every unit that was hit must have a success so soon after the fault. */
+  /**
+   * Recovery time objective: longest time from a fault until every interrupted unit answers again.
+   */
   rtoMs: MS.exactOptional(),
   p99Ms: MS.exactOptional(),
-  /** No request may take longer than this. */
+  /** Longest latency allowed for any single request. */
   longestAnswerMs: MS.exactOptional(),
-  /** This many requests may end in an error. */
+  /** Maximum number of requests that may fail or stay unanswered. */
   failed: COUNT.exactOptional(),
-  /** All leaders must be home so soon after the last fault has healed. */
+  /**
+   * Longest time from the end of the last fault until all leaders are back in their original zones.
+   */
   failBackMs: MS.exactOptional(),
   /**
-   * This many servers must be refused, since they were started as an older release than their
-   * units' rules allow.
+   * Exact number of server starts that must be refused because the release is older than the
+   * cluster version allows.
    */
   olderRefused: COUNT.exactOptional(),
-  /** These units must take no write while the fault lasts, and resume after it. */
+  /**
+   * If set, no unit may book a transfer while the faults last, and every unit must resume
+   * afterwards.
+   */
   stops: z.literal('all units').exactOptional(),
-  /** This many leaders may change. */
+  /** Maximum number of leader changes during the run. */
   leadersMoved: COUNT.exactOptional(),
-  /** The clients of this share of requests may never learn whether they were done. */
+  /**
+   * Maximum fraction of requests whose client gives up without knowing whether they took effect.
+   */
   unknown: SHARE.exactOptional(),
-  /** A client may send a request so often on average. */
+  /** Maximum average number of times that a request is sent, including the first attempt. */
   timesSent: z.number().min(1).exactOptional(),
-  /** Answers while the surge lasts must come to this share of what the run's best seconds gave. */
+  /** Minimum throughput during the load surge, as a fraction of that in the run's best 5 s. */
   surgeGoodput: SHARE.exactOptional(),
-  /** Clients that have no part in the surge must have this p99 meanwhile. */
+  /** Maximum p99 latency during the load surge, for the clients that don't take part in it. */
   surgeSmallP99Ms: MS.exactOptional(),
-  /** Answers must be as fast as before the surge so soon after it. */
+  /** Longest time from the end of the load surge until latency is back to normal. */
   calmAfterSurgeMs: MS.exactOptional(),
-  /** The promotion must be made, and fence all former servers. With false it must be refused. */
+  /**
+   * True: the disaster promotion must succeed, and all servers of the predecessor cluster must
+   * stop. False: it must be refused.
+   */
   promoted: z.boolean().exactOptional(),
-  /** A promotion may lose what was acknowledged in so many last ms. 0 means nothing. */
+  /**
+   * Recovery point objective: a disaster promotion may lose the transfers that were acknowledged in
+   * the last `rpoMs` before it. 0 allows no loss.
+   */
   rpoMs: MS.exactOptional(),
-  /** Exactly so many clusters must have booked at one time. */
+  /**
+   * Exact number of clusters that must have booked transfers at the same time. 2 is a split brain.
+   */
   banks: z.literal([1, 2]).exactOptional(),
 });
 

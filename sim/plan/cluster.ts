@@ -13,7 +13,7 @@ import { type Cluster, foundingOf } from '../world/topologies.ts';
 import { CITY, NEW_ZONE, WEIGHT } from './faults.ts';
 import type { Plan } from './plan.ts';
 
-/** The part of a plan that says which cluster it runs on. */
+/** The fields of a run's plan that describe the cluster. */
 export type Stage = Pick<
   Plan,
   'topology' | 'weights' | 'copies' | 'units' | 'spareUnits' | 'survives' | 'arbiter'
@@ -35,6 +35,7 @@ const PLACEMENT = z.strictObject({
   zones: z.array(ZONE).optional(),
 });
 
+/** Schema of a custom topology, which a plan may have instead of a built-in one's name. */
 export const CLUSTER = z.strictObject({
   zones: z.array(z.strictObject({ name: NEW_ZONE, city: CITY, ...WEIGHT })).max(ZONES_MAX),
   servers: z.array(z.strictObject({ id: ID, zone: ZONE })).max(SERVERS_MAX),
@@ -55,7 +56,10 @@ export const CLUSTER = z.strictObject({
     .optional(),
 });
 
-/** Spells a built-in topology out. Without `copies` all units are on all servers. */
+/**
+ * Returns a plan's zones and servers, expanding the name of a built-in topology. If the result has
+ * no `copies` (replicas per unit), all units are on all servers.
+ */
 export function clusterOf({
   topology,
   weights = '1:1:0',
@@ -65,13 +69,16 @@ export function clusterOf({
   return { ...topology, copies: copies ?? REPLICAS_BY_DEFAULT };
 }
 
-/** Counts the servers of each zone, as in 2-2-1. */
+/** Returns the number of servers in each zone, as in `2-2-1`. */
 export function topologyText(stage: Stage): string {
   const { zones, servers } = clusterOf(stage);
   return zones.map(({ name }) => servers.filter(({ zone }) => zone === name).length).join('-');
 }
 
-/** Works out by the registry's own rules where the units are when the load begins. */
+/**
+ * Returns the topology when the load starts, with the units placed by the production placement
+ * code.
+ */
 export function restingOf(stage: Stage): Topology {
   const { zones, servers, copies = servers.length, layout } = clusterOf(stage);
   let topology: Topology = {
@@ -96,18 +103,22 @@ export function restingOf(stage: Stage): Topology {
   return revised(topology, { placements });
 }
 
-/** Gives a topology whose units lie where a new cluster puts them. */
+/**
+ * Returns the topology without its explicit placements, so that units go where a new cluster would
+ * put them.
+ */
 export function unplaced(topology: Stage['topology']): Stage['topology'] {
   if (typeof topology === 'string') return topology;
   const { layout: _, ...others } = topology;
   return others;
 }
 
+/** Whether the layout names any full replica or any unit's placement. */
 export function isLaidOut(layout: Cluster['layout']): layout is NonNullable<Cluster['layout']> {
   return layout !== undefined && layout.keepers.length + layout.placements.length > 0;
 }
 
-/** Says why the registry would refuse the plan's commit rule or its arbiter, or null. */
+/** Returns why the cluster would refuse the plan's two-city commit rule or its arbiter, or null. */
 export function ruleProblem({ survives, arbiter, ...stage }: Stage): string | null {
   if (survives === undefined) return null;
   const change = { change: 'survive', survives, ...(arbiter && { arbiter: BUCKET_URL }) } as const;
@@ -115,6 +126,7 @@ export function ruleProblem({ survives, arbiter, ...stage }: Stage): string | nu
   return isRefusal(decision) ? decision.message : null;
 }
 
+/** Returns the registry's decision on a layout change, assuming that all servers are healthy. */
 function decided(topology: Topology, change: LayoutChange): Decision {
   const isWell = (): boolean => true;
   return decide(
@@ -123,7 +135,10 @@ function decided(topology: Topology, change: LayoutChange): Decision {
   );
 }
 
-/** Each field is well-formed by now. Each problem begins with its place in the plan. */
+/**
+ * Checks the cross-references of a topology whose fields are well-formed. Returns the problems,
+ * each prefixed with its path in the plan.
+ */
 export function clusterProblems(
   { zones, servers, roundTrips = [], layout }: Cluster,
   units: number,
@@ -164,6 +179,7 @@ export function clusterProblems(
   return problems.map((problem) => `topology.${problem}`);
 }
 
+/** Returns the unit numbers from 1 to `units`. */
 export function unitsUpTo(units: number): number[] {
   return Array.from({ length: units }, (_, i) => i + 1);
 }

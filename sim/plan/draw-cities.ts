@@ -5,16 +5,23 @@ import type { Plan, TimedFault } from './plan.ts';
 const FIRST_CITY = { city: 'hz' };
 const FAR = { city: 'sh' };
 const BETWEEN = { from: FIRST_CITY, to: FAR };
-/** The far server must be elected and deposed again before a promotion, which takes this long. */
+/**
+ * Time that a run needs before it loses the first city, for the far server to be elected and
+ * deposed again.
+ */
 export const DEPOSED_MS = 2_600;
 
-/** The faults that end a plan with a promotion. They come on top of any others. */
+/**
+ * Draws the faults that end a run with the loss of the first city, and the disaster promotion of
+ * the server in the far city. They are added to the plan's other faults.
+ */
 export function drawPromotion(random: Random, { durationMs }: Plan): TimedFault[] {
   const atMs = durationMs - 200 - random.below(Math.floor(durationMs / 5));
   const lostMs = atMs - random.below(random.chance(0.5) ? 20 : 200);
   const faults = [slowLine(random, random.pick([60, 60, 250])), ...farTrouble(random, lostMs)];
   if (random.chance(0.3)) {
-    // No round ends without this line, while the other leaders go on.
+    // Without this link the far server completes no round of commit-index queries, while the other
+    // zone's leaders keep booking.
     const what: Fault = { kind: 'cut', from: nearZone(random), to: FAR };
     faults.push({ atMs: random.below(lostMs), forMs: null, what });
   }
@@ -27,13 +34,14 @@ export function drawPromotion(random: Random, { durationMs }: Plan): TimedFault[
 }
 
 /**
- * The cities are split several times, so that the first one goes on alone and comes back. In the last
- * split both ask the arbiter at about the same time.
+ * Draws partitions between two cities that have an arbiter (a tie-breaker bucket), so that the
+ * first city goes on alone and then rejoins. In the last partition, both cities ask the arbiter at
+ * about the same time.
  */
 export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
   const splitMs = durationMs - 500 - random.below(100);
   const faults = [slowLine(random, 20), ...farTrouble(random, splitMs)];
-  // It takes most of a second until the arbiter says `both` again.
+  // It takes most of a second until the arbiter's record says `both` again.
   for (let left = splitMs > 1_000 ? 1 + random.below(2) : 0; left > 0; left -= 1) {
     const what = random.pick<Fault>([
       { kind: 'cut', ...BETWEEN },
@@ -75,7 +83,7 @@ export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
   ];
 }
 
-/** Operators may drop the arbiter, and set it again, in the midst of all that. */
+/** Draws up to 2 commands of an operator: one removes the arbiter, and the next sets it again. */
 export function drawRuleChanges(random: Random, { durationMs }: Plan): TimedFault[] {
   const changes: Fault[] = [
     { kind: 'survive', survives: random.pick(['zone', 'city']) },
@@ -87,14 +95,20 @@ export function drawRuleChanges(random: Random, { durationMs }: Plan): TimedFaul
     .map((what, i) => ({ atMs: i * thirdMs + random.below(thirdMs), forMs: thirdMs, what }));
 }
 
-/** With equal lines all logs of the far server end at about the same moment, which hides most bugs. */
+/**
+ * Returns a delay on one near zone's link to the far city, for the whole run. With equal links, all
+ * logs of the far server end at about the same moment, which hides most bugs.
+ */
 function slowLine(random: Random, spreadMs: number): TimedFault {
   const ms = 10 + random.below(spreadMs);
   const what: Fault = { kind: 'delay', from: nearZone(random), to: FAR, ms, jitterMs: 0 };
   return { atMs: 0, forMs: null, what: random.chance(0.5) ? what : { ...what, oneWay: true } };
 }
 
-/** A far server that was away must catch up, and may need a copy of books for that. */
+/**
+ * Draws outages of the far city's server that end before `beforeMs`. It must then catch up,
+ * possibly from a snapshot.
+ */
 function farTrouble(random: Random, beforeMs: number): TimedFault[] {
   const troubles: Fault[] = [
     { kind: 'crash', at: FAR, books: random.pick(['lost', 'kept']) },
@@ -111,8 +125,10 @@ function farTrouble(random: Random, beforeMs: number): TimedFault[] {
 }
 
 /**
- * Only the far server has the last entries of hz1, so it is elected. Then it is cut off, and later
- * hears of the units that one zone leads, while its own entries stay at the end of the others' logs.
+ * Returns faults that get the far server elected and then deposed, shortly before `lostMs`.
+ * 1. Only the far server receives hz1's last entries, and hz1 crashes, so the far server wins.
+ * 2. It is cut off from both near zones, and then reconnected to hz2 alone.
+ * In the units that hz1 leads, its logs thus still end with its own uncommitted entries.
  */
 function deposed(random: Random, lostMs: number): TimedFault[] {
   const [hz1, hz2] = [{ zone: 'hz1' }, { zone: 'hz2' }];
@@ -126,6 +142,7 @@ function deposed(random: Random, lostMs: number): TimedFault[] {
   ];
 }
 
+/** Draws whether the far server stops by a power cut, instead of gracefully, for its promotion. */
 function stopOf(random: Random): { readonly crash?: true } {
   return random.chance(0.5) ? { crash: true } : {};
 }

@@ -8,15 +8,16 @@ import { FORGETFUL_DOWN_MS } from './survivable.ts';
 type Frame = Pick<Plan, 'topology' | 'units' | 'durationMs'>;
 
 const TEN_SECONDS_MS = 10_000;
-/** All that was said from the begin of a lie until the power goes is at stake. */
+/** Time from when a disk starts to ignore syncs until the power cut that loses those writes. */
 const LIE_MS = 1_200;
-/** A process that has ended itself is started again after this time. */
+/** Time after which a process that exited on its own is restarted. */
 const RESTART_MS = 1_000;
-/** Three or four leaders are lost in this time. */
+/** Length of a series of attacks on one unit's leader. It removes 3 or 4 leaders. */
 const HUNT_MS = 2_000;
 
 /**
- * A few runs have a server that forgets, with little beside it. All others have any other faults.
+ * Draws a random run's faults, sorted by time. In about 8 % of runs that are long enough, one
+ * server loses synced writes without noticing, and little else happens. The rest mix any faults.
  */
 export function drawFaults(random: Random, frame: Frame): TimedFault[] {
   const drawer = new Drawer(random, frame);
@@ -31,7 +32,7 @@ class Drawer {
   readonly #servers: readonly ServerId[];
   readonly #zones: readonly string[];
   readonly #cities: readonly string[];
-  /** Only this server may lose what it had promised. */
+  /** The only server that may lose durable state, such as votes and acknowledged entries. */
   readonly #victim: ServerId;
 
   constructor(random: Random, frame: Frame) {
@@ -44,21 +45,24 @@ class Drawer {
     this.#victim = this.#random.pick(this.#servers);
   }
 
-  /** Each run has some patterns only, since what is there always hides what happens without it. */
+  /**
+   * Draws a mix of faults from a random subset of the patterns (swarm testing), because a fault
+   * that is always present hides the bugs that show only without it.
+   */
   anything(): TimedFault[] {
     const patterns = PATTERNS.filter(() => this.#random.chance(0.4));
     if (patterns.length === 0) patterns.push(this.#random.pick(PATTERNS));
     const count = 1 + this.#random.below(this.#random.chance(0.2) ? 16 : 7);
     const faults = this.#weather();
-    // Logs part in few hunts, so there are many.
+    // Few hunts make the logs diverge, so hunts are frequent.
     if (this.#random.chance(0.25)) faults.push(...this.#leaderHunt());
     for (let i = 0; i < count; i += 1) faults.push(...this.#pattern(this.#random.pick(patterns)));
     return faults;
   }
 
   /**
-   * The victim's disk lies, its power goes, and it comes back late. Nothing else happens that could
-   * stop the others.
+   * Draws a run in which one server's disk ignores syncs, its power fails, and it returns late. No
+   * other fault is added that could stop the other servers.
    */
   forgetful(): TimedFault[] {
     const { durationMs } = this.#frame;
@@ -102,7 +106,7 @@ class Drawer {
     }
   }
 
-  /** The zone's lines go just before its power, so that nobody is told. */
+  /** Cuts a zone's links and then its power, so that no peer sees a connection close. */
   #zoneGoesDark(): TimedFault[] {
     const zone = this.#random.pick(this.#zones);
     const { atMs, forMs } = this.#timed({ kind: 'crash', at: { zone } });
@@ -116,7 +120,7 @@ class Drawer {
     ];
   }
 
-  /** The fault comes again and again, with pauses that are about as long. */
+  /** Repeats a fault `times` times, with pauses of about its own length in between. */
   #again(times: number, what: Fault): TimedFault[] {
     const { atMs, forMs } = this.#timed(what);
     const stepMs = forMs / times;
@@ -127,7 +131,10 @@ class Drawer {
     }));
   }
 
-  /** Some servers clog one after the other, and come back in another order. */
+  /**
+   * Swizzle-clogging, as in FoundationDB: stalls the links of some servers one after another, and
+   * releases them in a different order.
+   */
   #swizzle(): TimedFault[] {
     const { durationMs } = this.#frame;
     const half = Math.floor(durationMs / 2);
@@ -144,8 +151,8 @@ class Drawer {
   }
 
   /**
-   * All servers are upgraded at any times. Now and then one goes back, at any time, or at the end,
-   * which should be too late.
+   * Upgrades all servers at random times. In half of the cases one server is also downgraded,
+   * either at a random time or at the end, when that should be refused.
    */
   #upgrade(): TimedFault[] {
     const upgrades = this.#servers.map((server) =>
@@ -158,8 +165,8 @@ class Drawer {
   }
 
   /**
-   * The leader of a unit is lost over and over, soon after it was elected and while earlier ones
-   * come back. So logs part, and each has an end that the others lack.
+   * Repeatedly crashes or isolates whichever server leads one unit, while earlier leaders return.
+   * This makes the Raft logs diverge, each with a tail that the others don't have.
    */
   #leaderHunt(): TimedFault[] {
     const { durationMs, units } = this.#frame;
@@ -178,8 +185,8 @@ class Drawer {
   }
 
   /**
-   * The power goes at one server and soon after at another, while they vote and bring each other
-   * up.
+   * Draws short power cuts at random servers in quick succession, so that they hit elections and
+   * catch-up.
    */
   #powerFlickers(): TimedFault[] {
     const { durationMs } = this.#frame;
@@ -195,8 +202,8 @@ class Drawer {
   }
 
   /**
-   * Syncs that take long, and messages that come twice or late, last for the whole run, so that all
-   * else happens in them.
+   * Draws background faults that last for the whole run: slow disks, and duplicated or reordered
+   * messages.
    */
   #weather(): TimedFault[] {
     const random = this.#random;
@@ -215,7 +222,10 @@ class Drawer {
     return weather.map((what) => ({ atMs: 0, forMs: null, what }));
   }
 
-  /** A crash follows, so that what was damaged is read. */
+  /**
+   * Corrupts the victim server's log, and then crashes the server, so that it reads the corrupt
+   * bytes.
+   */
   #damage(kind: 'bit rot' | 'lost write' | 'misdirected write'): TimedFault[] {
     const at = { server: this.#victim };
     const { atMs, forMs } = this.#timed({ kind: 'crash', at });
@@ -226,12 +236,15 @@ class Drawer {
     return [{ atMs: beforeMs, forMs: 0, what }, crash];
   }
 
-  /** A crash follows, since the disk shows what it will have lost until the power goes. */
+  /**
+   * Fails a sync, and cuts the power later. Until the power cut, reads still return the data that
+   * the sync failed to store.
+   */
   #failedSync(): TimedFault[] {
     const { durationMs } = this.#frame;
     const at = this.#target();
     const sync = this.#timed({ kind: 'failed sync', at });
-    // After a restart the next process has read what the disk may lack, and has vouched for it.
+    // By then the restarted process has read data that may not be on disk, and has acknowledged it.
     const restartedMs = Math.max(sync.atMs + RESTART_MS, sync.atMs + sync.forMs);
     const fromMs = this.#random.chance(0.5) ? restartedMs : sync.atMs;
     const atMs = Math.min(durationMs - 1, fromMs + 1 + this.#random.below(300));
@@ -275,14 +288,14 @@ class Drawer {
     }
   }
 
-  /** Many faults are short and few are long. All end within the run. */
+  /** Gives a fault a random start and length within the run. Most faults are short. */
   #timed(what: Fault): TimedFault & { readonly forMs: number } {
     const { durationMs } = this.#frame;
     const most = this.#random.pick([40, 900, 900, 3_000]);
     const forMs = Math.min(durationMs, 2 + this.#random.below(most));
     const early = this.#random.chance(0.2) ? Math.min(1_000, durationMs) : durationMs;
     const atMs = Math.min(this.#random.below(early), durationMs - forMs);
-    // A fault that takes no time at all would begin at the end.
+    // Even the shortest fault must start before the run ends.
     return { atMs: Math.min(atMs, durationMs - 1), forMs, what };
   }
 
@@ -307,7 +320,7 @@ class Drawer {
     return { from, to, ...oneWay };
   }
 
-  /** The two targets are different ones. */
+  /** Draws 2 different zones from `zones`, or 2 different servers if it is null. */
   #two(zones: readonly string[] | null): readonly [Target, Target] {
     const count = zones?.length ?? this.#servers.length;
     const first = this.#random.below(count);
@@ -326,7 +339,7 @@ class Drawer {
   }
 }
 
-/** These faults come alone. */
+/** The kinds of faults that are drawn singly, not as part of a pattern of several faults. */
 const SINGLE = [
   'crash',
   'stop',

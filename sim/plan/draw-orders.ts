@@ -22,7 +22,10 @@ const PATTERNS = [
   'survive beside a slow city',
 ] as const;
 
-/** Draws what operators do in a run. Each list belongs together, with the faults that aim at it. */
+/**
+ * Draws the administrative commands of a random run, such as moving replicas or adding servers.
+ * Each inner list is one scenario, with the faults that are aimed at it.
+ */
 export function drawOrders(random: Random, frame: Frame): TimedFault[][] {
   const drawer = new OrderDrawer(random, frame);
   const count = 1 + random.below(5);
@@ -40,7 +43,10 @@ class OrderDrawer {
     this.#zones = clusterOf(frame).zones.map(({ name }) => name);
   }
 
-  /** Units that are on all servers can't move, so most such runs first give them lists and room. */
+  /**
+   * Draws the commands for the start of the run. Units that are on all servers can't move, so most
+   * such runs first place the units and add a server.
+   */
   opening(): TimedFault[] {
     const { topology, copies } = this.#frame;
     if ((isSpread(topology) && copies !== 5) || this.#random.chance(0.2)) return [];
@@ -58,7 +64,7 @@ class OrderDrawer {
       case 'move':
         return this.#inTurn(atMs, [this.#move(random.chance(0.3) ? undefined : unit)]);
       case 'move beside a cut': {
-        // A server that does not hear the registry's leader goes by older entries.
+        // A server that is cut off from the registry's leader acts on outdated entries.
         const cut: Fault = { kind: 'cut', from: { leaderOf: 0 }, to: { zone } };
         return [this.#lasting(atMs, cut), ...this.#inTurn(atMs + 1, [this.#move(undefined)])];
       }
@@ -98,7 +104,7 @@ class OrderDrawer {
         );
       }
       case 'survive beside a slow city': {
-        // The other city answers, so the order is taken, but its logs fall behind.
+        // The other city responds, so the command is accepted, but its logs fall behind.
         const slow = this.#lasting(atMs / 2, { kind: 'stalled disk', at: { city: 'sh' } });
         const askedMs = slow.atMs + slow.forMs * 0.6;
         return [slow, ...this.#inTurn(askedMs, [{ kind: 'survive', survives: 'city' }])];
@@ -115,7 +121,10 @@ class OrderDrawer {
     };
   }
 
-  /** A room comes and takes its share, and half the time it goes again. */
+  /**
+   * Adds a zone with one server and rebalances the units. In half of the cases both are removed
+   * again.
+   */
   #newRoom(atMs: number): TimedFault[] {
     const zone = this.#random.pick(
       ALL_ZONES.filter(({ name }) => !this.#zones.includes(name)),
@@ -132,7 +141,10 @@ class OrderDrawer {
     ]);
   }
 
-  /** The orders are given one soon after the other, and each is asked for until the load ends. */
+  /**
+   * Schedules the commands in quick succession. Each is retried until it is accepted or the load
+   * ends.
+   */
   #inTurn(fromMs: number, orders: readonly Order[]): TimedFault[] {
     const stepMs = Math.min(
       100 + this.#random.below(700),
@@ -141,6 +153,7 @@ class OrderDrawer {
     return orders.map((what, i) => ({ atMs: Math.floor(fromMs + i * stepMs), forMs: null, what }));
   }
 
+  /** Gives a fault a random length of up to 3.3 s that ends within the run. */
   #lasting(fromMs: number, what: Fault): TimedFault & { readonly forMs: number } {
     const atMs = Math.floor(fromMs);
     const forMs = Math.min(this.#frame.durationMs - atMs, 300 + this.#random.below(3_000));

@@ -8,13 +8,13 @@ import { unsurvivable } from './survivable.ts';
 
 const SEEDS = Array.from({ length: 1_500 }, (_, i) => i + 1);
 
-describe('a drawn plan', () => {
-  it('is that of its seed', () => {
+describe('a randomly drawn plan', () => {
+  it('depends only on its seed', () => {
     expect(drawPlan(7)).toEqual(drawPlan(7));
     expect(drawPlan(7)).not.toEqual({ ...drawPlan(8), seed: 7 });
   });
 
-  it('makes sense, and asks of the cluster what it must survive', () => {
+  it('is valid, and contains only what the cluster must survive', () => {
     for (const seed of SEEDS) {
       const plan = drawPlan(seed);
       expect(parsePlan(JSON.parse(JSON.stringify(plan)))).toEqual(plan);
@@ -23,7 +23,7 @@ describe('a drawn plan', () => {
     }
   });
 
-  it('has, with others, everything that can go wrong, everywhere', () => {
+  it('covers, over many seeds, every kind of fault and target', () => {
     const plans = SEEDS.map(drawPlan);
     const faults = [...plans, ...SEEDS.slice(0, 20).map(SMALL_PLANS.disks)].flatMap((plan) =>
       plan.faults.map(({ what }) => what),
@@ -45,7 +45,7 @@ describe('a drawn plan', () => {
   });
 });
 
-it('some servers have too little of a processor, and some of these too much to do', () => {
+it('sometimes starves the servers of CPU, and sometimes overloads them too', () => {
   const busy = SEEDS.map(drawPlan).filter(({ cores }) => cores !== undefined);
   expect(busy.length).toBeGreaterThan(SEEDS.length / 20);
   const surging = busy.filter(({ load }) => load.surge !== undefined);
@@ -90,7 +90,7 @@ describe('what a cluster need not survive', () => {
     expect(unsurvivable({ ...rooms, topology: '1-1-1', faults })).not.toBe(null);
   });
 
-  it('but all servers down, and one that rots', () => {
+  it('does not include all servers down, and one with a corrupt log', () => {
     const faults = [
       timed({ kind: 'bit rot', at: one, places: 3 }),
       timed({ kind: 'crash', at: { city: 'hz' } }),

@@ -1,3 +1,6 @@
+// Generates the random plans of the swarm (swarm testing). Each concern draws from its own random
+// stream, so that adding one doesn't change the rest of a seed's plan.
+
 import { Random } from '../world/random.ts';
 import { FIVE_ROOMS, isSpread } from '../world/topologies.ts';
 import { clusterOf } from './cluster.ts';
@@ -8,34 +11,46 @@ import { isOrder } from './faults.ts';
 import { hasOlderRelease, type LoadPlan, type Plan, type TimedFault } from './plan.ts';
 import { DAMAGE, unsurvivable } from './survivable.ts';
 
-/** Servers of this drill get small limits, so that rare paths are walked. */
+/**
+ * The `drill` name of randomly generated plans. Their servers get tiny limits, so that they take
+ * rare code paths.
+ */
 export const SWARM = 'swarm';
-/** This share of plans has servers with too little of a processor. */
+/** Fraction of uncontended plans whose servers are short of CPU. */
 const BUSY_SHARE = 0.08;
-/** In this share of plans units live on some of the servers, or an operator changes the layout. */
+/**
+ * Fraction of ordinary plans that get a redrawn, often larger topology and administrative commands.
+ */
 const ROOMS_SHARE = 0.5;
-/** This share of plans has a contended load. */
+/** Fraction of plans in which all clients compete for a few accounts. */
 const CONTENDED_SHARE = 0.3;
-/** This share of those has accounts that always have an open crossing. */
+/** Fraction of contended plans whose accounts always have a cross-unit transfer in progress. */
 const NEVER_QUIET_SHARE = 0.1;
-/** This share of the rest has mostly reads. */
+/** Fraction of the remaining contended plans whose load is mostly reads. */
 const MUCH_READ_SHARE = 0.3;
-/** These shares of plans end with a promotion, and with a split of two cities that have an arbiter. */
+/** Fraction of plans with faults that end with the loss of a city and a disaster promotion. */
 const PROMOTION_SHARE = 0.12;
+/** Fraction of eligible plans that partition two cities with an arbiter (tie-breaker). */
 const SPLIT_SHARE = 0.12;
-/** This share of plans has notes, and most of those have erasures and blocks. */
+/**
+ * Fraction of plans whose transfers carry notes. Most of these also erase notes and freeze
+ * accounts.
+ */
 const NOTES_SHARE = 0.5;
-/** This share of plans with faults and a steady load has horizons. */
+/** Fraction of plans with faults and a steady load that also archive old transfers. */
 const HORIZONS_SHARE = 0.4;
 const CORRUPTION_SHARE = 0.3;
 const SPARE_SHARE = 0.25;
-/** A surge is short, for each request is work for the checks too. */
+/**
+ * Extra requests per second in an overload surge. It is short, because each request must be checked
+ * too.
+ */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
 
 /**
- * A short run may have anything in it that the cluster must survive, so a run that fails has found
- * a fault of ours. The plan is a function of the seed alone.
+ * Generates a short random run as a pure function of the seed. It contains only faults that the
+ * cluster must survive, so a failing run has found a bug.
  */
 export function drawPlan(seed: number): Plan {
   return withCorruption(withHorizons(withNotes(withSpareUnits(drawAnyPlan(seed))), HORIZONS_SHARE));
@@ -56,7 +71,10 @@ function drawAnyPlan(seed: number): Plan {
   return unsurvivable(more) === null ? more : plan;
 }
 
-/** The swarm has these modes of small runs, so that there can be thousands of them. */
+/**
+ * Generators of small, specialized random plans, by their flag of `drill swarm`. They are small so
+ * that thousands can be run.
+ */
 export const SMALL_PLANS = {
   contended: (seed: number) => withNotes(withSpareUnits(drawContendedPlan(seed))),
   promotions: (seed: number) => withNotes(withSpareUnits(drawPromotionPlan(seed))),
@@ -68,7 +86,10 @@ export const SMALL_PLANS = {
 } as const;
 export type SmallPlans = keyof typeof SMALL_PLANS;
 
-/** Notes and blocks are drawn last and apart, so that the rest of a plan does not depend on them. */
+/**
+ * Randomly adds transfer notes, erasures and account blocks (freezes) to a plan's load. They have
+ * their own random stream, so the rest of the plan doesn't depend on them.
+ */
 function withNotes(plan: Plan): Plan {
   const random = new Random(plan.seed, 'notes');
   const isLarge = plan.load.surge !== undefined || plan.load.perSecond >= 1_000;
@@ -82,7 +103,10 @@ export function withoutNotes(plan: Plan): Plan {
   return { ...plan, load: { ...plan.load, notes: 0, erasures: 0, blocks: 0 } };
 }
 
-/** So are spare units. In half of the usual loads they get their first transfer late. */
+/**
+ * Randomly makes some of a plan's units spare (nearly empty, reserved for growth). Under half of
+ * the uncontended loads, those get their first transfer late in the run.
+ */
 function withSpareUnits(plan: Plan): Plan {
   const random = new Random(plan.seed, 'spare units');
   if (plan.units === 1 || hasOlderRelease(plan) || !random.chance(SPARE_SHARE)) return plan;
@@ -91,6 +115,10 @@ function withSpareUnits(plan: Plan): Plan {
   return { ...plan, spareUnits, load: { ...plan.load, spareRests: random.pick([0.5, 0.9]) } };
 }
 
+/**
+ * Returns the plan without coalesced requests, in which clients send independent transfers
+ * together.
+ */
 export function withoutBundles(plan: Plan): Plan {
   const { bundles, batchMs: _, ...load } = plan.load;
   return bundles === true ? { ...plan, load } : plan;
@@ -101,7 +129,9 @@ export function withoutSpareUnits(plan: Plan): Plan {
   return even;
 }
 
-/** So is corruption of the books. */
+/**
+ * Randomly adds corruption of one server's SQLite books to a plan, if the cluster must survive it.
+ */
 function withCorruption(plan: Plan): Plan {
   const random = new Random(plan.seed, 'corruption');
   if (plan.faults.length === 0 || !random.chance(CORRUPTION_SHARE)) return plan;
@@ -111,7 +141,10 @@ function withCorruption(plan: Plan): Plan {
   return unsurvivable(more) === null ? more : plan;
 }
 
-/** Horizons are drawn last and apart too. */
+/**
+ * With probability `share`, adds 1 to 3 rounds of archiving, and requests about old transfers, to a
+ * plan that has faults and a steady load.
+ */
 function withHorizons(plan: Plan, share: number): Plan {
   const random = new Random(plan.seed, 'horizons');
   const { faults, load, durationMs } = plan;
@@ -135,8 +168,9 @@ export function withoutHorizons(plan: Plan): Plan {
 }
 
 /**
- * One server is away for long enough that the others may delete what it lacks. A cluster takes its first
- * horizon only while all servers answer, so that comes before.
+ * Draws a plan in which one server is down for so long that the others may archive rows that it
+ * hasn't got. The first archiving comes before the crash, because a cluster accepts its first
+ * archive horizon only while all servers respond.
  */
 function drawAgingPlan(seed: number): Plan {
   const random = new Random(seed, 'aging plan');
@@ -150,13 +184,16 @@ function drawAgingPlan(seed: number): Plan {
   ]);
 }
 
-/** The disk of one server goes bad several times, while the server runs or while it is down. */
+/**
+ * Draws a plan in which one server's disk corrupts pages 1 to 3 times, while it runs or is down.
+ */
 function drawDiskPlan(seed: number): Plan {
   const random = new Random(seed, 'disk plan');
   const at = { server: random.pick([1, 1, 2, 3]) };
   const faults = Array.from({ length: 1 + random.below(3) }, (_, i): TimedFault[] => {
     const atMs = 800 + random.below(1_100);
-    // Two damages may destroy both of the log's records of one fact (docs/concepts/guarantees.md).
+    // At most one corruption of the log: two could destroy both of its records of one fact
+    // (docs/concepts/guarantees.md).
     const isLog = i === 0 && random.chance(0.4);
     const books = { kind: 'corrupt books', at, pages: random.pick([1, 2, 4, 12]) } as const;
     const what = isLog ? ({ kind: 'corrupt log', at } as const) : books;
@@ -172,7 +209,7 @@ function drawDiskPlan(seed: number): Plan {
   ]);
 }
 
-/** A replica of each unit begins to move shortly before or after this time. */
+/** Draws commands that move one replica of each unit away and back, starting around `nearMs`. */
 function drawMoves(random: Random, nearMs: number): TimedFault[] {
   const what = { kind: 'move', place: random.below(3), andBack: true } as const;
   return [
@@ -186,7 +223,8 @@ function drawPromotionPlan(seed: number): Plan {
   const durationMs = random.chance(0.1) ? Math.ceil(1.4 * DEPOSED_MS) : 1_300;
   const plan: Plan = {
     ...drawSmall(random, seed, durationMs),
-    // A server that leads is not promotable, but a promotion that is not refused must still be right.
+    // A server that leads is not promotable, but a promotion that isn't refused must still be
+    // correct.
     ...(random.chance(0.1) && { weights: '1:1:1' }),
     ...(random.chance(0.2) && { survives: 'city' }),
   };
@@ -196,12 +234,16 @@ function drawPromotionPlan(seed: number): Plan {
 function drawSplitPlan(seed: number): Plan {
   const random = new Random(seed, 'split plan');
   const plan = drawSmall(random, seed, random.pick([900, 2_000]));
-  // The arbiter is about commits, whatever they hold. Holds would only make the run wait for their expiry.
+  // The arbiter concerns commits, whatever they contain. Holds would only make the run wait for
+  // their expiry.
   const load = { ...plan.load, perSecond: 80, twoPhase: 0, special: 0, wideChains: 0, imports: 0 };
   return withSplits(random, { ...plan, load });
 }
 
-/** Many crossings, under any faults by which no server loses data or changes its release. */
+/**
+ * Draws a small plan with many cross-unit transfers, and without faults that destroy data or change
+ * a server's release.
+ */
 function drawSmall(random: Random, seed: number, durationMs: number): Plan {
   const topology = random.chance(0.15) ? '2-2-1' : '1-1-1';
   const base = { ...drawContendedPlan(seed), topology, weights: '1:1:0', durationMs } as const;
@@ -222,6 +264,7 @@ function withFaults(plan: Plan, more: readonly TimedFault[]): Plan {
   return { ...plan, faults: [...plan.faults, ...more].toSorted((a, b) => a.atMs - b.atMs) };
 }
 
+/** Draws a plan's topology, load and faults, without a disaster promotion or an arbiter. */
 function drawWithinCluster(seed: number): Plan {
   const contended = new Random(seed, 'contended');
   if (contended.chance(CONTENDED_SHARE)) {
@@ -231,7 +274,7 @@ function drawWithinCluster(seed: number): Plan {
   const random = new Random(seed, 'plan');
   const topology = random.chance(0.3) ? '2-2-1' : '1-1-1';
   const units = random.pick([1, 2, 3, 4, 4, 8]);
-  // Many runs are short and few are long.
+  // Most runs are short.
   const durationMs = random.pick([1_500, 3_000, 4_000, 5_000, 6_000, 9_000]);
   const plan: Plan = {
     drill: SWARM,
@@ -253,12 +296,12 @@ function drawWithinCluster(seed: number): Plan {
 }
 
 /**
- * A few accounts in several units, under any faults. These runs are small, so that there can be
- * thousands of them.
+ * Draws a plan in which all clients compete for a few accounts in several units, under any faults.
+ * It is small, so that thousands can be run.
  */
 function drawContendedPlan(seed: number): Plan {
   const random = new Random(seed, 'contended plan');
-  // Each concern is missing from some loads, so that it can't hide another.
+  // Each feature is absent from some loads, so that it can't hide a bug in another.
   const share = (most: number) => (random.chance(0.2) ? 0 : (most * (20 + random.below(81))) / 100);
   const frame = {
     topology: '1-1-1',
@@ -294,7 +337,10 @@ function drawContendedPlan(seed: number): Plan {
   };
 }
 
-/** Nothing fails, and payments never pause. A few sweeps must still get through. */
+/**
+ * Draws a plan without faults in which payments on 2 accounts never pause. It tests that the rare
+ * transfers that sweep a whole balance don't starve.
+ */
 function drawNeverQuiet(seed: number): Plan {
   const plan = drawContendedPlan(seed);
   const none = { crossings: 0, twoPhase: 0, chains: 0, reads: 0, repeats: 0 };
@@ -308,18 +354,24 @@ function drawNeverQuiet(seed: number): Plan {
   };
 }
 
-/** Several reads fall between the two sides of one crossing, since some leaders are far away. */
+/**
+ * Draws a contended plan of mostly reads. Some leaders are far away, so that several reads fall
+ * between the debit and the credit of one cross-unit transfer.
+ */
 function drawMuchRead(seed: number): Plan {
   const plan = drawContendedPlan(seed);
   const load = { ...plan.load, perSecond: 900, reads: 0.9, consistent: 0.2 };
   return { ...plan, weights: '1:1:1', load };
 }
 
-/** Orders come on top of any other faults, as far as the cluster must survive both. */
+/**
+ * Redraws a plan's topology and faults, and adds administrative commands as far as the cluster must
+ * survive the combination.
+ */
 function drawRooms(random: Random, base: Plan): Plan {
   const topology = random.pick(['1-1-1', '2-2-1', '3-3-3', FIVE_ROOMS, FIVE_ROOMS] as const);
   const durationMs = Math.max(base.durationMs, 3_000);
-  // Each replica costs time, and nine servers begin with all units.
+  // Each replica slows the simulation, and all 9 servers start with all units.
   const units = topology === '3-3-3' ? Math.min(base.units, 4) : base.units;
   const frame = { topology, units, durationMs };
   const faults = drawFaults(new Random(base.seed, 'faults'), frame);
@@ -335,8 +387,8 @@ function drawRooms(random: Random, base: Plan): Plan {
 }
 
 /**
- * Servers have little of a processor, and half the time far more to do than they can. There are no
- * faults besides, so whatever is done twice is of the servers' own making.
+ * Starves a plan's servers of CPU, and in half of the cases adds an overload surge. All faults are
+ * removed, so any repeated work is caused by the servers themselves.
  */
 function drawBusy(random: Random, plan: Plan): Plan {
   const servers = clusterOf(plan).servers.length;
@@ -346,7 +398,10 @@ function drawBusy(random: Random, plan: Plan): Plan {
   return { ...plan, cores, load, faults: [] };
 }
 
-/** Each concern is missing from some loads, so that it can't hide another. */
+/**
+ * Draws a random request mix. Each feature is absent from some loads, so that it can't hide a bug
+ * in another.
+ */
 function drawLoad(random: Random, seed: number, units: number): LoadPlan {
   const share = (most: number) => (random.chance(0.4) ? 0 : random.below(101) * (most / 100));
   return {
@@ -364,7 +419,7 @@ function drawLoad(random: Random, seed: number, units: number): LoadPlan {
     newAccounts: share(0.1),
     unnamed: share(0.5),
     earlyEnds: share(0.3),
-    // Few runs have these, since nobody can tell by its id what became of such a transfer.
+    // Few runs reuse ids, because the id then doesn't show what became of a transfer.
     idClashes: random.chance(0.1) ? share(0.3) : 0,
     balances: share(0.5),
     ...drawMore(new Random(seed, 'more of the load')),

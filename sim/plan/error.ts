@@ -1,6 +1,6 @@
 import { EvenkeelError } from '../../server/core/error.ts';
 
-/** A plan that makes no sense is refused with all that is wrong with it, and nothing is done. */
+/** Thrown for an invalid plan before anything runs. The message lists all problems. */
 export class PlanError extends EvenkeelError {
   constructor(problems: readonly string[]) {
     super('plan_invalid', `the plan is not valid: ${problems.join('; ')}`);

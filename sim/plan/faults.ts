@@ -1,7 +1,10 @@
+// The schemas of all faults and administrative commands that a plan can contain.
+
 import { z } from 'zod';
 import { CITY_CHARS_MAX, LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
 import { ZONE_NAME } from '../../server/core/topology.ts';
 
+/** Schema of a fraction from 0 to 1. */
 export const SHARE = z.number().min(0).max(1, 'a share goes from 0 to 1, so write 0.99 for 99 %');
 const TIMES = z.number().min(1).max(1_000_000);
 
@@ -11,56 +14,56 @@ const TARGET = z.union(
     z.strictObject({ zone: z.string() }),
     z.strictObject({ city: z.string() }),
     z.strictObject({ leaderOf: z.int().min(0) }),
-    // Rank 0 is the server that leads most units, rank 1 the one that leads second most, and so on.
+    // Rank 0 is the server that leads the most units, rank 1 the next, and so on.
     z.strictObject({ rank: z.int().min(0) }),
   ],
   { error: 'a target is one of { server }, { zone }, { city }, { leaderOf } or { rank }' },
 );
 
-// Faults may overlap. Delays and clock errors add up, slowness multiplies, shares are independent
-// chances, and the narrowest bandwidth counts. A server stays down, paused or partitioned until the
-// last fault that makes it so has ended.
+// Faults may overlap. Delays and clock errors add up, slowdowns multiply, shares are independent
+// probabilities, and the lowest bandwidth applies. A server stays down, paused or partitioned until
+// the last fault that causes it has ended.
 
 const AT = { at: TARGET };
-/** A link is hit both ways if nothing else is said. */
+/** Fields of a network fault. It affects both directions unless `oneWay` is true. */
 const LINK = { from: TARGET, to: TARGET, oneWay: z.boolean().optional() };
 
 const PROCESSES = [
-  // The power fails. Unsynced sectors are kept, lost or torn, and a commit of the books that is under
-  // way is lost or kept whole. The server starts again when the fault ends.
+  // A power cut. Unsynced sectors are kept, lost or torn, and an SQLite commit in progress is lost
+  // or kept whole, as `books` says. The server restarts when the fault ends.
   fault('crash', { ...AT, books: z.enum(['lost', 'kept']).optional() }),
   // SIGTERM: the server hands over its units and exits.
   fault('stop', AT),
-  // The machine stands still, and then everything that has come due happens at once.
-  // A machine that swallows takes no connections either, and the clients that had one to it start
-  // anew.
+  // The machine freezes, and afterwards handles everything overdue at once. With `swallows`,
+  // connection attempts get no response, and the clients that were connected to it restart.
   fault('pause', { ...AT, swallows: z.literal(true).optional() }),
   fault('slow cpu', { ...AT, times: TIMES }),
   // The disk is lost. When the fault ends, operators replace the server with a new one in its zone.
   fault('wipe', AT),
-  // The server stops, and starts as the next or the previous release. A plan with an upgrade begins
+  // The server stops, and restarts as the newer or the older release. A plan with an upgrade starts
   // with the older release, which is this code limited to what that release supports.
   fault('upgrade', AT),
   fault('downgrade', AT),
 ] as const;
 
 const LINKS = [
-  // Messages are dropped, also those in flight. Afterwards both sides reconnect.
+  // A network partition. Messages are dropped, including those in flight. Afterwards both sides
+  // reconnect.
   fault('cut', LINK),
-  // Nobody closes the ends of such a connection: after the cut heals they must find out by
-  // themselves.
+  // Like `cut`, but nothing reconnects when it ends: the servers must notice by themselves.
   fault('half-open', LINK),
   fault('delay', {
     ...LINK,
     ms: z.number().min(0).max(60_000),
     jitterMs: z.number().min(0).max(60_000),
   }),
-  // This share of packets is lost and retransmitted as TCP would. Six losses in a row break the connection.
+  // The share of packets is lost, and retransmitted as by TCP. Repeated losses of one packet break
+  // the connection.
   fault('loss', { ...LINK, share: SHARE }),
-  // This share of frames arrives twice, or is overtaken by later ones.
+  // The share of frames arrives twice (`duplicate`), or is overtaken by later ones (`reorder`).
   fault('duplicate', { ...LINK, share: SHARE }),
   fault('reorder', { ...LINK, share: SHARE }),
-  // What is sent waits until the fault ends, and then comes at once.
+  // Messages are held back until the fault ends, and then arrive at once.
   fault('clog', LINK),
   fault('bandwidth', { ...LINK, bytesPerMs: z.number().min(1) }),
 ] as const;
@@ -69,29 +72,31 @@ const DISKS = [
   fault('slow disk', { ...AT, times: TIMES }),
   // No operation completes until the fault ends.
   fault('stalled disk', AT),
-  // Less than half of the reserve is left.
+  // Free space drops to less than half of the server's reserve.
   fault('full disk', AT),
-  // The next sync fails and the process exits. What the sync covered reads back, but is not durable.
+  // The next sync fails and the process exits. The data that it covered is readable, but not
+  // durable.
   fault('failed sync', AT),
-  // Syncs succeed and make nothing durable.
+  // Syncs succeed without making anything durable.
   fault('lying disk', AT),
-  // This many bits of the log flip, in at most one copy of the votes.
+  // Flips `places` bits in the log's files, and in at most one of the stored copies of the votes.
   fault('bit rot', { ...AT, places: z.int().min(1).max(1_000) }),
-  // The next write to the log is acknowledged, but never happens or lands in another block.
+  // The next write to the log is acknowledged, but is dropped or lands in another block.
   fault('lost write', AT),
   fault('misdirected write', AT),
-  // So many pages of the books' files, or one, are flipped, zeroed, cut off, stale or misplaced.
+  // Damages `pages` pages (default 1) of the SQLite files: flipped, zeroed, cut off, stale or
+  // misplaced.
   fault('corrupt books', { ...AT, pages: z.int().min(1).max(1_000).optional() }),
   // A page of any file of the log is flipped, zeroed, cut off, stale or overwritten by another.
   fault('corrupt log', AT),
-  // Each commit of the books takes longer.
+  // Each commit to the SQLite books takes `times` as long.
   fault('slow books', { ...AT, times: TIMES }),
 ] as const;
 
 const CLOCKS = [
-  // The wall clock is off, and the monotonic one is not.
+  // The wall clock is off by `ms`. The monotonic clock is not affected.
   fault('clock jump', { ...AT, ms: z.number().min(-86_400_000).max(86_400_000) }),
-  // All clocks of the server run fast or slow, and its ticks with them.
+  // All clocks of the server, and with them its ticks, run fast or slow.
   fault('clock drift', { ...AT, ppm: z.number().min(-900_000).max(9_000_000) }),
 ] as const;
 
@@ -105,19 +110,25 @@ const SERVER = { server: z.int().min(1) };
 export const WEIGHT = { leaderWeight: z.int().min(0).max(LEADER_WEIGHT_MAX) };
 export const COPIES = z.literal([3, 5]);
 
-/** An operator drains the zone, and restores it when the fault ends. */
+/**
+ * Schema of the `drain` fault: an operator moves all leaders out of a zone, and restores the zone
+ * when the fault ends.
+ */
 const OPERATORS = [fault('drain', ZONE)] as const;
 
-/** An operator asks for an order until it is taken or its time is over. What was taken stays. */
+/**
+ * Schemas of the administrative commands. An operator retries each until it is accepted or its time
+ * in the plan is over. An accepted change is permanent.
+ */
 const ORDERS = [
   fault('add zone', { zone: NEW_ZONE, city: CITY.optional(), ...WEIGHT }),
   fault('remove zone', ZONE),
   fault('weight', { ...ZONE, ...WEIGHT }),
   fault('add server', ZONE),
-  // The server that came last to the zone goes.
+  // Removes the server that joined the zone last.
   fault('remove server', ZONE),
-  // The copy at this place of the list goes to any server that may take it; place 0 leads. Without
-  // a unit each one moves.
+  // Moves the replica at index `place` of the unit's placement (0 is the leader) to any server that
+  // may take it. Without `unit`, all units move.
   fault('move', {
     unit: UNIT.optional(),
     place: z.int().min(0).max(4),
@@ -125,49 +136,56 @@ const ORDERS = [
   }),
   fault('balance', { copies: COPIES.optional() }),
   fault('limit', { unit: UNIT, zones: z.array(z.string()) }),
-  // The server becomes a keeper, in place of another if there are two, or stops being one.
+  // Toggles whether the server is a full replica. If there are 2 already, it replaces one.
   fault('keeper', SERVER),
   fault('survive', { survives: z.enum(['zone', 'city']), arbiter: z.literal(true).optional() }),
 ] as const;
 
-/** These need a plan with an arbiter, and meet the calls that some servers make to its bucket. */
+/**
+ * Schemas of the faults in some servers' calls to the arbiter's object-store bucket. They need a
+ * plan with an arbiter.
+ */
 const BUCKET = [
   fault('bucket away', AT),
-  // Each way takes up to this much longer, so that a call may take effect after later ones.
+  // Each direction takes up to `ms` longer, so a call may take effect after later ones.
   fault('slow bucket', { ...AT, ms: z.number().min(0).max(60_000) }),
-  // This share of calls takes effect, and the caller gets an error.
+  // The share of calls takes effect, but the caller gets an error.
   fault('lost bucket answers', { ...AT, share: SHARE }),
 ] as const;
 
 /**
- * Operators stop the server of the far city that holds all units, promote it and start the successor,
- * as if no other server had answered. After a refusal they start the server as it was.
+ * Schema of a disaster promotion. Operators stop the far city's server that holds all units,
+ * promote it as if no other server had answered, and start it as a new cluster. If the promotion is
+ * refused, they restart the server unchanged.
  */
 const PROMOTE = fault('promote', {
-  // The server ends by a power cut, not in order.
+  // Stops the server by a power cut instead of gracefully.
   crash: z.literal(true).optional(),
-  // As `promote --when-alone`: while the fault lasts, it waits until the server was alone for so long.
+  // Like `promote --when-alone`: waits, while the fault lasts, until the server has been isolated
+  // for this time.
   whenAloneMs: z.number().min(1).optional(),
-  // As `promote --accept-loss`.
+  // Like `promote --accept-loss`.
   acceptLoss: z.literal(true).optional(),
 });
 
 /**
- * Operators take a cut from the units' holders and make its base. Later they ask for its horizon, until
- * it is taken or the fault ends.
+ * Schema of a round of archiving. Operators back up all units to a consistent cut, and make a base
+ * backup of it. Later they request an archive horizon at that cut, until it is accepted or the
+ * fault ends.
  */
 const ARCHIVE = fault('archive', {
-  // They wait so long between the base and the horizon.
+  // Wait between making the base backup and requesting the horizon.
   ageMs: z.number().min(0).max(60_000),
-  // Ids are retired whose time lies so far before the horizon. Without this it is as `--keep-ids`.
+  // Retires the ids whose embedded time is this long before the horizon. If unset, acts like
+  // `--keep-ids`.
   retireMs: z.int().min(0).max(60_000).optional(),
-  // A new rule keeps the rows of the accounts with these ids.
+  // Adds a rule that keeps the rows of the accounts in this range of ids.
   keep: z.strictObject({ from: z.uint32(), to: z.uint32() }).optional(),
 });
 
 /**
- * Everything that can go wrong in a run. docs/operate/drills.md shows how to write a fault into a
- * plan, and docs/internals/simulator.md how to add a kind.
+ * Schema of every fault and command that can happen in a run. docs/operate/drills.md shows how to
+ * write one into a plan, and docs/internals/simulator.md how to add a kind.
  */
 export const FAULT = z.discriminatedUnion('kind', [
   ...PROCESSES,
@@ -183,16 +201,24 @@ export const FAULT = z.discriminatedUnion('kind', [
 
 export type Fault = Readonly<z.infer<typeof FAULT>>;
 export type FaultKind = Fault['kind'];
-/** Whom a fault meets is looked up when it begins, for then it shows who leads. */
+/**
+ * The servers that a fault applies to. It is resolved when the fault starts, because it may depend
+ * on who leads then.
+ */
 export type Target = Readonly<z.infer<typeof TARGET>>;
+/** The network links that a fault applies to: both directions, unless `oneWay` is true. */
 export type Direction = Pick<Extract<Fault, { kind: 'cut' }>, 'from' | 'to' | 'oneWay'>;
+/** What a power cut does to an SQLite commit that is in progress. */
 export type BooksInFlight = NonNullable<Extract<Fault, { kind: 'crash' }>['books']>;
 
 export const FAULT_KINDS: readonly string[] = FAULT.options.map(
   ({ shape }) => shape.kind.values.values().next().value!,
 );
 
-/** An order changes the zones, the servers, where units live, or what commits rest on. */
+/**
+ * An administrative command that changes the zones, the servers, the placement of units or the
+ * commit rule.
+ */
 export type Order = Readonly<z.infer<(typeof ORDERS)[number]>>;
 
 export type Promote = Extract<Fault, { kind: 'promote' }>;

@@ -50,7 +50,7 @@ const withFault = (what: unknown, atMs: unknown = 0, forMs: unknown = null) => (
 });
 
 describe('a plan', () => {
-  it('comes back from its JSON as it was', () => {
+  it('survives a round trip through JSON', () => {
     expect(parsePlanText(JSON.stringify(PLAN))).toEqual(PLAN);
   });
 
@@ -117,11 +117,11 @@ describe('a plan', () => {
     [{ ...PLAN, cores: 0 }, /cores: Too small/],
     [{ ...PLAN, speed: 3 }, /no field "speed"; there are drill, .*seed/],
     [null, /expected object/],
-  ])('that makes no sense is refused with what is wrong: %#', (input, message) => {
+  ])('that is invalid is refused with the reason: %#', (input, message) => {
     expect(problemOf(input)).toMatch(message);
   });
 
-  it('is told all that is wrong with it at once', () => {
+  it('is refused with all of its problems at once', () => {
     const faults = [1, 2].map(() => ({ atMs: 99_999, forMs: null, what: PLAN.faults[3]!.what }));
     expect(problemOf({ ...PLAN, faults })).toMatch(/faults\[0\].*; faults\[1\]/);
   });

@@ -9,19 +9,27 @@ import { COPIES, FAULT, FAULT_KINDS, isOrder, needsArbiter, SHARE } from './faul
 import { hasOlderRelease, type LoadPlan, type Plan, type TimedFault } from './plan.ts';
 import { directionProblem, orderProblem, targetProblem, zoneProblem } from './targets.ts';
 
-/** The registry has the same limit. */
+/** Maximum number of units in a plan, as in a real cluster. */
 const UNITS_MAX = 256;
 const DURATION_MS_MAX = 7 * 86_400_000;
 const PER_SECOND_MAX = 1_000_000;
 const ACCOUNTS_MAX = 10_000_000;
 const FAULTS_MAX = 1_000;
-/** Servers with less do nothing but keep in touch. */
+/**
+ * Fewest CPU cores that a plan may give the servers. With less, they manage only their heartbeats.
+ */
 const CORES_MIN = 0.1;
 const CORES_MAX = 1_024;
-/** A run waits no longer than this for answers, once its load has ended. */
+/**
+ * Longest client timeout in a plan. After the load ends, a run waits no longer than this for
+ * answers.
+ */
 const PATIENCE_MS_MAX = 60_000;
 
-/** One consistent read asks for the statements of all of them. */
+/**
+ * Maximum number of accounts in a contended load, because one consistent read asks for the
+ * statements of all of them.
+ */
 const CONTENDED_ACCOUNTS_MAX = 256;
 const CONTENDED_ONLY = ['overdrawing', 'batches', 'consistent'] as const;
 const NOT_CONTENDED = [
@@ -104,15 +112,15 @@ const plan = z.strictObject({
     .max(FAULTS_MAX),
 });
 
-/** The zones of one's own cluster have their weights themselves. */
+/** Schema of a plan with a custom topology. It has no `weights`, because each zone has its own. */
 const ownPlan = plan.omit({ weights: true }).extend({ topology: CLUSTER });
 
-/** The input is what JSON.parse made of a file. A PlanError has all that is wrong. */
+/** Validates the parsed JSON of a plan. Throws a `PlanError` that lists all problems. */
 export function parsePlan(input: unknown): Plan {
   const isOwn = typeof (input as Partial<Plan> | null)?.topology === 'object';
   const parsed = (isOwn ? ownPlan : plan).safeParse(input, { error: fieldMessage });
   if (!parsed.success) throw new PlanError(parsed.error.issues.map(messageOf));
-  // Optional fields that are absent are absent, not undefined, since they come from JSON.
+  // The cast is safe: in JSON an optional field is absent, never undefined.
   const checked = parsed.data as Plan;
   const problems = planProblems(checked);
   if (problems.length > 0) throw new PlanError(problems);
@@ -130,7 +138,10 @@ export function parsePlanText(text: string): Plan {
   return parsePlan(input);
 }
 
-/** Each field is well-formed by now. An empty list means that the plan makes sense. */
+/**
+ * Checks that the well-formed fields of a plan are consistent with each other. Returns the
+ * problems, or an empty list.
+ */
 export function planProblems(checked: Plan): string[] {
   const { load, topology, bounds = {} } = checked;
   const problems: string[] = [];
@@ -193,6 +204,7 @@ function timeProblem({ atMs, forMs }: TimedFault, durationMs: number): string | 
   return null;
 }
 
+/** Returns why a fault doesn't fit the plan's cluster, such as an unknown server, or null. */
 function placeProblem({ what }: TimedFault, checked: Plan): string | null {
   if (!checked.arbiter && needsArbiter(what)) return 'it needs "arbiter": true';
   if (what.kind === 'promote' || what.kind === 'archive') return null;
@@ -204,7 +216,10 @@ function placeProblem({ what }: TimedFault, checked: Plan): string | null {
   return zoneProblem(what.zone, clusterOf(checked).zones);
 }
 
-/** A misspelled field is both unknown and missing. */
+/**
+ * Returns a clearer message for a missing or unknown field (a misspelled one is both), or undefined
+ * for Zod's default.
+ */
 function fieldMessage(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code === 'invalid_type' && issue.input === undefined) return 'it is missing';
   if (issue.code !== 'unrecognized_keys' || !(issue.inst instanceof z.ZodObject)) return undefined;
@@ -225,7 +240,8 @@ function messageOf(issue: z.core.$ZodIssue): string {
 }
 
 /**
- * The name says how many servers there are in each zone. Null means that the world can have them.
+ * Returns why `name`, such as `2-2-1` for the servers per zone, is no built-in topology, or null if
+ * it is one.
  */
 function topologyProblem(name: string): string | null {
   if (Object.hasOwn(TOPOLOGIES, name)) return null;

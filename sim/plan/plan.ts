@@ -3,157 +3,186 @@ import type { Bounds } from './bounds.ts';
 import type { Fault } from './faults.ts';
 
 /**
- * A plan decides all of a run, and is data: it can be printed, kept in a file, cut down and run
- * again. Times are milliseconds from the start of the load, when all units are led and all accounts
- * exist.
+ * The complete description of a simulated or live run: cluster, load, faults and seed. It is plain
+ * data, so it can be saved, shrunk and replayed. Times are in ms from the start of the load, when
+ * all units have leaders and all accounts exist.
  */
 export interface Plan {
-  /** The swarm's plans have its name here. */
+  /** Name of the drill, or `swarm` for a randomly generated plan. */
   readonly drill: string;
-  /** The run can refute this one sentence. */
+  /** One sentence that says what should hold, and that a run can refute. */
   readonly hypothesis?: string;
-  /** Without bounds only safety is judged. */
+  /** Pass criteria, such as availability and recovery time. Without them only safety is checked. */
   readonly bounds?: Bounds;
   readonly seed: number;
   readonly topology: TopologyName | Cluster;
-  /** A built-in topology shares its leaders out by zone, hz1:hz2:sh1. */
+  /** Leader weights of a built-in topology's zones, as hz1:hz2:sh1. */
   readonly weights?: WeightsName;
-  /** Units that are spread over the servers have so many copies, or three if nothing is said. */
+  /** Replicas per unit, in topologies that spread units over the servers. Defaults to 3. */
   readonly copies?: 3 | 5;
-  /** Commits need two cities before the load begins. */
+  /** If set, each commit must be stored in two cities, from before the load starts. */
   readonly survives?: 'city';
-  /** With `survives`, a bucket settles which city may go on alone. */
+  /**
+   * If set, an object-store bucket decides which of two cities may go on alone. Needs `survives`.
+   */
   readonly arbiter?: true;
-  /** There are 1 to 256 units. */
+  /** Number of units (shards), from 1 to 256. */
   readonly units: number;
-  /** So many of them are spare. The load chooses ids for them (load/accounts.ts). */
+  /**
+   * How many of the units are spare: nearly empty, and reserved for growth. The load picks account
+   * ids that map to them (sim/load/accounts.ts).
+   */
   readonly spareUnits?: number;
   readonly durationMs: number;
   /**
-   * All servers share one machine with so many cores, or such a part of one, and its disk. Without
-   * it each thread and disk is alone.
+   * Number of CPU cores of one machine that all servers share, along with its disk. May be a
+   * fraction. If unset, each thread has its own core and each server its own disk.
    */
   readonly cores?: number;
   readonly load: LoadPlan;
   readonly faults: readonly TimedFault[];
 }
 
-/** True if the plan has a promotion or an arbiter. */
+/** Whether the plan has a disaster promotion or an arbiter between two cities. */
 export function isAboutCities({ arbiter, faults }: Pick<Plan, 'arbiter' | 'faults'>): boolean {
   return arbiter === true || faults.some(({ what }) => what.kind === 'promote');
 }
 
-/** True if some server runs the older release for a time. */
+/** Whether the plan upgrades or downgrades a server, so that the older release runs for a time. */
 export function hasOlderRelease({ faults }: Pick<Plan, 'faults'>): boolean {
   return faults.some(({ what }) => what.kind === 'upgrade' || what.kind === 'downgrade');
 }
 
+/** The clients' workload. Unless noted otherwise, a number is a fraction from 0 to 1. */
 export interface LoadPlan {
   /**
-   * This many requests fall due a second over all zones, whether or not earlier ones are answered.
+   * Requests per second over all zones. The load is open-loop: it doesn't wait for earlier answers.
    */
   readonly perSecond: number;
   readonly accounts: number;
   /**
-   * The accounts are near their limits, and the requests depend on each other (load/contended.ts).
-   * The shares then are independent chances.
+   * If set, a few accounts are near their limits, and requests depend on each other
+   * (sim/load/contended.ts). The load's fractions are then independent probabilities.
    */
   readonly contended?: true;
-  /** In a contended load this share of writes has several transfers or chains. */
+  /** Fraction of writes that contain several transfers or linked chains. Contended loads only. */
   readonly batches?: number;
-  /** In a contended load this share of reads is consistent. */
+  /** Fraction of reads that are consistent across units. Contended loads only. */
   readonly consistent?: number;
-  /** Half of all transfers debit one account if that is hot. */
+  /**
+   * Distribution of the debit accounts. With `one hot`, half of all transfers debit one account.
+   */
   readonly popularity: 'uniform' | 'zipf' | 'one hot';
-  /** This share of transfers has accounts in different units. */
+  /** Fraction of transfers whose accounts are in different units. */
   readonly crossings: number;
-  /** These are shares of requests; the rest are plain transfers. */
+  /** Fraction of requests that create, post or void a pending transfer. */
   readonly twoPhase: number;
+  /** Fraction of requests that are chains of linked transfers. */
   readonly chains: number;
+  /** Fraction of requests that are reads. */
   readonly reads: number;
-  /** This share of requests takes what is left on an account, or closes it for a second. */
+  /** Fraction of requests that sweep an account's remaining balance, or close it for a second. */
   readonly special?: number;
-  /** This share of chains has accounts in two or three units. */
+  /** Fraction of linked chains whose accounts are in 2 or 3 units. */
   readonly wideChains?: number;
-  /** This share of requests opens chains of new accounts, in any units. */
+  /** Fraction of requests that create a linked chain of new accounts, in any units. */
   readonly newAccounts?: number;
-  /** This share of posts and voids names no account. */
+  /** Fraction of posts and voids that leave out the pending transfer's account ids. */
   readonly unnamed?: number;
-  /** This share of pending transfers is posted or voided before it is answered. */
+  /**
+   * Fraction of pending transfers that are posted or voided before their own answer has arrived.
+   */
   readonly earlyEnds?: number;
-  /** This share of transfers has the id of another one by mistake. */
+  /** Fraction of transfers that wrongly reuse the id of another transfer. */
   readonly idClashes?: number;
-  /** This share of single transfers asks for balances. */
+  /** Fraction of single transfers that ask for the accounts' balances in the response. */
   readonly balances?: number;
-  /** This share of transfers has a spread account on one side. */
+  /** Fraction of transfers with a spread (sharded) account on one side. */
   readonly spread?: number;
-  /** This share of transfers names an account that was never created. */
+  /** Fraction of transfers that name an account that doesn't exist. */
   readonly nobodys?: number;
-  /** This share of booked requests is read at once through the servers of the two other zones. */
+  /**
+   * Fraction of booked requests that are read back at once through servers in the two other zones.
+   */
   readonly readBacks?: number;
   /**
-   * Clients send their single transfers each so many ms, together in one request. Without it each
-   * goes alone, at once.
+   * Interval at which clients send their accumulated single transfers in one request. If unset,
+   * each transfer is sent at once, on its own.
    */
   readonly batchMs?: number;
-  /** Such a request is a bundle, whose transfers are booked and answered apart. */
+  /**
+   * Whether transfers that a client sends together form a coalesced request, in which each is
+   * booked and answered independently.
+   */
   readonly bundles?: boolean;
-  /** Transfers of the past are brought in during this share of the run, before all others. */
+  /** Fraction of the run, at its start, in which historical transfers are imported. */
   readonly imports?: number;
-  /** The accounts that were chosen for spare units rest during this share of the run. */
+  /**
+   * Fraction of the run, at its start, in which the accounts of spare (nearly empty) units get no
+   * transfers.
+   */
   readonly spareRests?: number;
-  /** This share of transfers has a note, and some requests read notes (load/compliance.ts). */
+  /**
+   * Fraction of transfers that carry a note (remittance data). Above 0, some requests also read
+   * notes (sim/load/compliance.ts).
+   */
   readonly notes?: number;
-  /** With `notes`, these shares of requests erase notes, and set or lift a block. */
+  /** Fraction of requests that erase transfer notes. Needs `notes`. */
   readonly erasures?: number;
+  /** Fraction of requests that set or lift an account block (freeze). Needs `notes`. */
   readonly blocks?: number;
-  /** In a contended load this share of transfers is overdrawing, and half of all blocks are of an amount. */
+  /**
+   * Fraction of transfers that may overdraw their debit account. Above 0, half of all account
+   * blocks (freezes) are for an amount. Contended loads only.
+   */
   readonly overdrawing?: number;
-  /** This share of requests is about transfers of any age (load/old.ts). Some ids then have no time. */
+  /**
+   * Fraction of requests that repeat, resolve or read transfers of any age, to test archiving
+   * (sim/load/old.ts). Above 0, some ids contain no timestamp.
+   */
   readonly old?: number;
-  /** This share of answered transfers is sent again with the same id. */
+  /**
+   * Fraction of requests that resend an answered transfer with the same id, to test idempotency.
+   */
   readonly repeats: number;
   /**
-   * The rate of a bank's day follows its salary peak and end-of-day batch, with `perSecond` as the
-   * mean.
+   * How the rate varies over time. A `bank day` has a salary peak and an end-of-day batch, with
+   * `perSecond` as its mean.
    */
   readonly shape: 'steady' | 'bank day';
-  /** More requests than usual come for a while, from all clients but the small ones. */
+  /** A temporary overload, from all clients except a few small ones. */
   readonly surge?: Surge;
-  /**
-   * A client tries a request for so long before it gives up, or for a minute if nothing is said.
-   */
+  /** Time for which a client retries a request before it gives up. Defaults to 1 minute. */
   readonly patienceMs?: number;
 }
 
 export interface Surge {
-  /** The surge comes on top of the usual rate. */
+  /** Extra requests per second, on top of the normal rate. */
   readonly perSecond: number;
-  /** The surge begins and ends at these shares of the run. */
+  /** Start of the surge, as a fraction of the run. */
   readonly from: number;
+  /** End of the surge, as a fraction of the run. */
   readonly to: number;
 }
 
-/** A fault begins at `atMs` and ends `forMs` later, or with the load if that is null. */
+/** A fault that starts at `atMs` and lasts for `forMs`, or until the load ends if that is null. */
 export interface TimedFault {
   readonly atMs: number;
   readonly forMs: number | null;
   readonly what: Fault;
 }
 
+/** The record of a fault as it actually happened in a run. */
 export interface FaultSeen {
   readonly atMs: number;
-  /**
-   * What still goes on when the load ends is ended then. Null means that the run broke off before.
-   */
+  /** When the fault ended, at the latest with the load. Null if the run was aborted before that. */
   readonly endedMs: number | null;
-  /** The words name the servers that the fault met. */
+  /** Description of the fault, which names the servers that it affected. */
   readonly text: string;
   /**
-   * A fault that bit did what it was meant to do: a process ended, a message was dropped, a sync
-   * failed.
+   * Whether the fault took effect ("bit"): a process ended, a message was dropped, a sync failed.
    */
   readonly bit: boolean;
-  /** These units were led by a server that the fault met. */
+  /** The units that an affected server led when the fault started. */
   readonly unitsHit: readonly number[];
 }

@@ -59,7 +59,7 @@ describe('shrinking a failing plan', () => {
     );
   });
 
-  it('makes all else as small as it may be', () => {
+  it('makes everything else as small as possible', () => {
     const { plan } = smallest(PLAN, (tried) => has(tried, 5) && tried.load.chains > 0);
     expect(plan).toMatchObject({ topology: '1-1-1', weights: '1:1:0', units: 1, seed: 7 });
     expect(plan.load).toMatchObject({ crossings: 0, twoPhase: 0, chains: 0.1, reads: 0 });

@@ -2,8 +2,9 @@ import type { Fault } from './faults.ts';
 import type { LoadPlan, Plan, TimedFault } from './plan.ts';
 
 /**
- * Looks for the smallest plan that still fails. The caller tries each plan that is yielded, and
- * tells whether it fails the same check as the first. A plan that makes no sense does not fail.
+ * Minimizes a failing plan. It yields candidates, and the caller runs each and passes back whether
+ * it fails the same check as the original. An invalid candidate counts as not failing. Returns the
+ * smallest failing plan that it found.
  */
 export function* shrink(failing: Plan): Generator<Plan, Plan, boolean> {
   let plan = failing;
@@ -18,7 +19,7 @@ export function* shrink(failing: Plan): Generator<Plan, Plan, boolean> {
   }
 }
 
-/** Delta debugging leaves out halves, then quarters, down to single faults. */
+/** Removes faults by delta debugging: halves, then quarters, down to single faults. */
 function* fewerFaults(plan: Plan): Generator<Plan, Plan, boolean> {
   let size = Math.ceil(plan.faults.length / 2);
   while (size >= 1) {
@@ -35,7 +36,7 @@ function* fewerFaults(plan: Plan): Generator<Plan, Plan, boolean> {
   return plan;
 }
 
-/** Takes each step that leaves the failure, until one doesn't or there is none. */
+/** Applies `simpler` repeatedly, until it returns null or the plan stops failing. */
 function* whileItFails(
   plan: Plan,
   simpler: (plan: Plan) => Plan | null,
@@ -47,7 +48,7 @@ function* whileItFails(
   }
 }
 
-/** Each step gives a plan with less in it, or null if the plan has none of that. */
+/** The simplifications to try. Each returns a smaller plan, or null if it doesn't apply. */
 const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
   (plan) => (plan.durationMs > 500 ? lasting(plan, Math.ceil(plan.durationMs / 2)) : null),
   (plan) => (plan.durationMs > 500 ? lasting(plan, Math.ceil(plan.durationMs * 0.8)) : null),
@@ -114,7 +115,7 @@ function withLoad(plan: Plan, load: Partial<LoadPlan>): Plan {
   return { ...plan, load: { ...plan.load, ...load } };
 }
 
-/** Faults that would begin later are gone, and none outlasts the run. */
+/** Shortens a plan to `durationMs`, dropping or truncating the faults that don't fit. */
 function lasting(plan: Plan, durationMs: number): Plan {
   const faults = plan.faults
     .filter(({ atMs }) => atMs < durationMs)
@@ -126,7 +127,9 @@ function lasting(plan: Plan, durationMs: number): Plan {
   return { ...plan, durationMs, faults };
 }
 
-/** A fault is made half as long, and then half as strong. */
+/**
+ * Halves one fault's length or, if that isn't possible, its strength. Returns null if neither is.
+ */
 function simplerFault(plan: Plan, index: number): Plan | null {
   const fault = plan.faults[index]!;
   const simpler = shorter(fault) ?? weaker(fault);

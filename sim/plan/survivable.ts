@@ -5,8 +5,8 @@ import { type FaultKind, isOrder } from './faults.ts';
 import type { Plan, TimedFault } from './plan.ts';
 
 /**
- * Each of these faults takes something from a server that it had promised to keep, whether or not
- * it can tell.
+ * The kinds of faults that destroy data that a server had stored durably, whether or not it
+ * notices.
  */
 export const DAMAGE: readonly FaultKind[] = [
   'wipe',
@@ -18,29 +18,31 @@ export const DAMAGE: readonly FaultKind[] = [
   'corrupt books',
 ];
 /**
- * No server falls silent by these faults, and no leader changes, so they may come beside one that
- * forgets without knowing.
+ * The kinds of faults that silence no server and change no leader. They may therefore be combined
+ * with a disk that silently loses synced writes.
  */
 export const MILD: readonly FaultKind[] = ['slow books', 'duplicate', 'reorder'];
 /**
- * The others need so long to elect a leader and to bring each other up to all that was committed.
+ * Minimum downtime of a server whose disk has silently lost synced writes. The other servers need
+ * this time to elect a leader and to replicate all committed entries among themselves.
  */
 export const FORGETFUL_DOWN_MS = 3_000;
 
 /**
- * Why a cluster need not survive a plan, or null. Any number of servers may be down, cut off, slow, full or off in their
- * clocks for any time, for they keep what they promised: the cluster stops, and goes on when they are back. But:
+ * Returns why a cluster need not survive a plan, or null if it must.
  *
- * - One server only may lose what it had promised. Two could be the majority that an entry rests on.
- * - One that forgets without knowing, as a lying disk makes it when the power goes, could vote with another that never
- *   had an entry. So while it is down all others run undisturbed and elect and catch up without it; what it
- *   forgot then rests on a majority of theirs.
- * - While commits need two cities, a unit stops for good if the second one loses its only server. So no server
- *   may lose anything then, unless every unit lies in three cities and stays there.
- * - A promotion rests on the far server alone, so that one may lose nothing, and all servers are of one release.
+ * Any number of servers may be down, partitioned, slow, out of disk space or wrong about the time,
+ * for any duration. They keep their durable state, so the cluster stops and later resumes. But:
+ * - Only one server may lose durable state. Two could be the majority that committed an entry.
+ * - A server that silently loses synced writes could form a majority with one that never had an
+ *   entry. So while it is down, the others must be able to elect a leader and catch up undisturbed.
+ * - While commits need two cities, a unit stops for good if the second city loses its only server.
+ *   So no server may then lose anything but SQLite pages, unless all units stay in three cities.
+ * - A disaster promotion depends on the far server alone. That server may lose nothing, and all
+ *   servers must run one release.
  *
- * A unit on some of the servers takes as much as one on all: it has three copies or more, and a removed server runs
- * until no group needs it.
+ * The rules also hold for a unit on only some of the servers: it has at least 3 replicas, and a
+ * removed server runs until no Raft group needs it.
  */
 export function unsurvivable(
   plan: Pick<Plan, 'faults'> & Partial<Pick<Plan, 'topology' | 'survives'>>,
@@ -73,6 +75,7 @@ export function unsurvivable(
   return lying === undefined ? null : besideLying(faults, lying, [...victims][0]!);
 }
 
+/** Returns why the other faults can't be combined with the victim's lying disk, or null. */
 function besideLying(
   faults: readonly TimedFault[],
   lying: TimedFault,

@@ -10,13 +10,16 @@ export interface Link {
   readonly to: ServerId;
 }
 
-/** A target is looked up in a simulated world, or in what is known of real processes. */
+/**
+ * The servers of a cluster and who leads what, from which fault targets are resolved. Both
+ * simulated and real clusters provide it.
+ */
 export interface Standing {
   readonly topology: Pick<Topology, 'zones'>;
   readonly hosts: readonly {
     readonly id: ServerId;
     readonly zone: string;
-    /** Null means that the server has no process. */
+    /** The Raft groups of the server's process, or null if it isn't running. */
     readonly server: {
       readonly registry: Led;
       readonly units: readonly ({ readonly unit: number } & Led)[];
@@ -28,7 +31,10 @@ interface Led {
   readonly group: { readonly serving: boolean };
 }
 
-/** A target means these servers at this moment, ascending. There are none where nobody leads. */
+/**
+ * Returns the ids of the servers that a fault target currently means, in ascending order. The list
+ * is empty for the leader of a unit that has none.
+ */
 export function serversOf(world: Standing, target: Target): ServerId[] {
   if ('server' in target) return [target.server];
   if ('zone' in target) return idsWhere(world, (zone) => zone === target.zone);
@@ -47,7 +53,10 @@ export function serversOf(world: Standing, target: Target): ServerId[] {
   return found === undefined ? [] : [found.id];
 }
 
-/** A direction leaves out links within `from`, so that a zone can be cut from its city. */
+/**
+ * Returns the directed links that a network fault currently affects. Links within `from` are left
+ * out, so that a zone can be partitioned from the rest of its city.
+ */
 export function linksOf(world: Standing, { from, to, oneWay }: Direction): Link[] {
   const senders = serversOf(world, from);
   const receivers = serversOf(world, to).filter((id) => !senders.includes(id));
@@ -56,7 +65,7 @@ export function linksOf(world: Standing, { from, to, oneWay }: Direction): Link[
   return [...forth, ...forth.map((link) => ({ from: link.to, to: link.from }))];
 }
 
-/** Units ascend. */
+/** Returns the units that any of the servers leads, in ascending order. */
 export function unitsLedBy(world: Standing, servers: readonly ServerId[]): number[] {
   const units = world.hosts
     .filter(({ id }) => servers.includes(id))
@@ -66,7 +75,9 @@ export function unitsLedBy(world: Standing, servers: readonly ServerId[]): numbe
   return [...new Set(units)].sort((a, b) => a - b);
 }
 
-/** A cluster stands so while all its leaders are at home. */
+/**
+ * Returns the view of a cluster in which all servers run and every unit has its preferred leader.
+ */
 export function standingAtRest(topology: Topology): Standing {
   const hosts = topology.servers.map(({ id, zone }) => {
     const led = (unit: number) => ({
@@ -78,7 +89,7 @@ export function standingAtRest(topology: Topology): Standing {
   return { topology, hosts };
 }
 
-/** Null means that the cluster has such a target. */
+/** Returns why the cluster has no such fault target, or null if it has. */
 export function targetProblem(target: Target, stage: Stage): string | null {
   const { zones, servers } = clusterOf(stage);
   const ids = servers.map(({ id }) => id);
@@ -102,7 +113,7 @@ export function targetProblem(target: Target, stage: Stage): string | null {
 export function directionProblem(direction: Direction, stage: Stage): string | null {
   const { from, to } = direction;
   const problem = targetProblem(from, stage) ?? targetProblem(to, stage);
-  // Only the run shows who leads.
+  // Who leads is known only during the run.
   if (problem !== null || [from, to].some((end) => 'rank' in end || 'leaderOf' in end))
     return problem;
   const topology = clusterOf(stage);
@@ -112,7 +123,10 @@ export function directionProblem(direction: Direction, stage: Stage): string | n
     : 'from and to are the same servers';
 }
 
-/** An order may name zones that come later. Whether it can be carried out is the cluster's matter. */
+/**
+ * Returns which server, zone or unit of an administrative command is unknown, or null. Zones that
+ * the plan adds count as known. Whether the command can succeed is left to the cluster.
+ */
 export function orderProblem(order: Order, plan: Plan): string | null {
   if ('server' in order) return targetProblem({ server: order.server }, plan);
   const { topology, faults } = plan;

@@ -1,7 +1,7 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { type Direction, type Fault, isOrder, type Order, type Target } from './faults.ts';
 
-/** The words name the servers that the fault met. */
+/** Describes a fault in words, including the `servers` that it affected. */
 export function faultText(what: Fault, servers: readonly ServerId[]): string {
   if (what.kind === 'drain') return `drain of zone ${what.zone}`;
   if (what.kind === 'archive') return `horizon, ${what.ageMs} ms after its base`;
@@ -41,7 +41,7 @@ function orderText(order: Order): string {
   }
 }
 
-/** Fields mean the same in all faults that have them. */
+/** Describes a fault's parameters. A field means the same in every kind of fault that has it. */
 function sizeText(what: Fault): string {
   const parts: string[] = [];
   if ('books' in what) parts.push(` (commit of the books ${what.books})`);

@@ -23,7 +23,7 @@ const DOWN: readonly string[] = [
 ];
 const SILENT: readonly string[] = ['cut', 'half-open', 'clog'];
 
-/** Says what to change in a cluster that has missed a bound. */
+/** Returns advice on what to change in a cluster whose run has missed a bound. */
 export function adviceOf(record: RunRecord, marks: RunMarks): string {
   const { plan } = record;
   const roles = rolesOf(plan);
@@ -38,7 +38,7 @@ export function adviceOf(record: RunRecord, marks: RunMarks): string {
   );
 }
 
-/** Looks for a unit that can't commit under the faults of one moment. */
+/** Returns advice if the faults active at `nowMs` leave some unit without a quorum, else null. */
 function quorumAdvice(plan: Plan, roles: Roles, nowMs: number): string | null {
   const { topology } = roles;
   const siteOf = sitesOf(topology);
@@ -69,7 +69,10 @@ function quorumAdvice(plan: Plan, roles: Roles, nowMs: number): string | null {
   return `At ${timeText(nowMs)}, ${stopped.length} of ${plan.units} units have too few replicas left to commit: unit ${stopped[0]} has them in ${zones.join(', ')}. ${remedy(plan, roles, city)}`;
 }
 
-/** `city` is the one that all faults meet, if there is one. */
+/**
+ * Suggests how to keep a quorum. `city` is the one city that all the faults affect, if there is
+ * one.
+ */
 function remedy({ survives, arbiter }: Plan, roles: Roles, city?: string): string {
   const { zones, cities, mainCity } = roles;
   if (zones.length < 3)
@@ -89,7 +92,10 @@ function remedy({ survives, arbiter }: Plan, roles: Roles, city?: string): strin
     : "Add an arbiter, with 'evenkeel survive city --arbiter', or a zone in a third city.";
 }
 
-/** Timeouts are to blame if most of an interruption had passed before the first election began. */
+/**
+ * Returns advice to lower a timeout if most of an outage passed before the first election began,
+ * else null.
+ */
 function timeoutAdvice(
   { plan, candidacies }: RunRecord,
   { topology }: Roles,
@@ -110,7 +116,7 @@ function timeoutAdvice(
   const isFar = isRemote(topology, candidate);
   const name = isFar ? 'candidacyRemoteMs' : 'candidacyCityMs';
   const { min, max } = consensus[name];
-  // A timeout runs from the last heartbeat before the fault.
+  // An election timeout counts from the last heartbeat before the fault.
   if (wait.ms + consensus.heartbeatMs < min) return null;
   const more = isFar
     ? `or let another city lead too: 'evenkeel zone set ${zoneOfServer(topology, candidate)!.name} --leader-weight 1'`

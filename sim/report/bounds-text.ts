@@ -1,7 +1,9 @@
 import type { Bounds } from '../plan/bounds.ts';
 import { percent } from './html/figure-text.ts';
 
-/** Describes each bound in words. Safety comes first, because it always counts. */
+/**
+ * Describes each of a run's pass criteria in words. Safety comes first, because it always applies.
+ */
 export function boundsText(bounds: Bounds): string[] {
   const texts = [`${lossText(bounds)}, and money and histories agree`];
   if (bounds.promoted !== undefined)

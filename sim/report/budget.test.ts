@@ -7,7 +7,7 @@ const budget = (record = failover()) =>
   reportOf(record, { hypothesis: '', bounds: {}, again: '' }).budget;
 
 describe('the error budget', () => {
-  it('takes a failed pair for 100 ms of its unit’s share of the bank', () => {
+  it('counts a failed window as 100 ms divided by the number of units', () => {
     // One of two units has failed in four windows.
     const { downMs, targets } = budget();
     expect(downMs).toBe(200);
@@ -19,7 +19,7 @@ describe('the error budget', () => {
     expect(targets.map(({ yearAllowedMs }) => yearAllowedMs)).toEqual([3_155_760, 315_576]);
   });
 
-  it('tells what a year of such faults costs, at the stated rate', () => {
+  it('projects a year of such faults at the assumed frequency', () => {
     const { year, yearTotal } = budget();
     expect(year).toEqual([
       {
@@ -34,7 +34,7 @@ describe('the error budget', () => {
     expect(yearTotal).toBeNull();
   });
 
-  it('puts down to each class what fails from its fault to the next', () => {
+  it('attributes to each class the downtime from its fault to the next one', () => {
     const { plan } = failover();
     const crash = { atMs: 1_200, forMs: 100, what: { kind: 'crash', at: { server: 3 } } } as const;
     const { year, yearTotal } = budget(
@@ -57,7 +57,7 @@ describe('the class of an event', () => {
   const zone = (name: string) => ({ kind: 'crash', at: { zone: name } }) as const;
   const cut = { kind: 'cut', from: { zone: 'hz1' }, to: { zone: 'hz2' } } as const;
 
-  it('is the rarest of what begins together', () => {
+  it('is the rarest among the faults that start together', () => {
     expect(classOf([cut, zone('hz1')])).toBe(CLASSES.zone);
     expect(classOf([cut])).toBe(CLASSES.cut);
     expect(classOf([zone('hz1'), zone('hz2'), cut])).toBe(CLASSES.cities);

@@ -5,44 +5,51 @@ import { classOf, type FaultClass } from './rates.ts';
 import { sumWindows, WINDOW_MS } from './windows.ts';
 
 /**
- * A promise of availability allows so much, of which the run has used up a part, and a year of such
- * faults would too.
+ * Error budget: a run's downtime against what availability targets allow, and what a year of such
+ * faults would cost.
  */
 export interface Budget {
-  /** Each unit without a success counts for its share of the bank. */
+  /**
+   * Downtime of the whole cluster. One unit's outage counts in proportion: 1 s in one of 4 units is
+   * 250 ms.
+   */
   readonly downMs: number;
   readonly targets: readonly TargetSpent[];
   readonly year: readonly YearCost[];
   readonly yearTotal: YearCost | null;
 }
 
+/** How much of one availability target's error budget a run has used. */
 export interface TargetSpent {
   readonly target: number;
-  /** The promise allows so much in the time of the load, and it was spent so often. */
+  /** Downtime that the availability target allows over the length of the load. */
   readonly allowedMs: number;
+  /** The run's downtime as a multiple of `allowedMs`. */
   readonly spent: number;
   readonly yearAllowedMs: number;
-  /** This run alone has spent this share of a year's budget. */
+  /** The run's downtime as a fraction of a whole year's error budget. */
   readonly yearSpent: number;
 }
 
+/** The projected yearly downtime from one class of faults. */
 export interface YearCost {
   readonly what: string;
   readonly rate: string;
-  /** The run had so many such events. */
+  /** Number of incidents of this class in the run. 0 in the row that totals all classes. */
   readonly events: number;
   readonly downMsAnEvent: number;
   readonly downMsAYear: number;
-  /** Each target has the share of a year's budget that was spent. */
+  /** The projected downtime as a fraction of the yearly error budget, for each of `TARGETS`. */
   readonly spent: readonly number[];
 }
 
+/** The availability targets for which the error budget is shown. */
 export const TARGETS = [0.9999, 0.99999] as const;
 const YEAR_MS = 365.25 * 24 * 3_600_000;
 
 /**
- * A failed pair is 100 ms of one unit, so its share of 100 ms of the bank. What fails from the
- * beginning of an incident up to the next one's is put down to it.
+ * Computes a run's error budget. A failed 100 ms window of one unit counts as 100 ms divided by the
+ * number of units. Downtime is attributed to the most recent incident.
  */
 export function budgetOf({ record, pairs }: Seen): Budget {
   const { plan, loadEndedMs } = record;
@@ -73,7 +80,7 @@ export function budgetOf({ record, pairs }: Seen): Budget {
 }
 
 function allowed(target: number, ms: number): number {
-  // 1 - 0.9999 is not 0.0001 in binary.
+  // Round, because 1 - 0.9999 is not exactly 0.0001 in floating point.
   return (ms * Math.round((1 - target) * 1e6)) / 1e6;
 }
 
@@ -103,7 +110,10 @@ function downByClass(record: RunRecord, down: (fromMs: number, toMs: number) => 
   return byClass;
 }
 
-/** A planned fault begins a little later than planned in a live run. */
+/**
+ * Returns the index of the incident that starts closest to `plannedMs`. On real processes a fault
+ * starts a little later than planned.
+ */
 function nearest(incidents: readonly { readonly atMs: number }[], plannedMs: number): number {
   let best = 0;
   incidents.forEach(({ atMs }, i) => {

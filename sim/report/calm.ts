@@ -3,20 +3,27 @@ import type { RunRecord } from '../run/record.ts';
 import { servedMs } from './requests.ts';
 import { WINDOW_MS } from './windows.ts';
 
-/** Some seconds of the load were disturbed. Seconds begin every 100 ms. */
+/**
+ * Finds the seconds of a run in which errors or slow answers exceeded their normal level. A second
+ * is a sliding window that moves in steps of 100 ms.
+ */
 export interface Calm {
-  /** The first second from `fromMs` on that was not calm begins here. Null means that all were. */
+  /**
+   * Returns the start of the first abnormal second between `fromMs` and `toMs`, or null if there is
+   * none.
+   */
   disturbedMs(fromMs: number, toMs: number): number | null;
-  /** The first calm second from `fromMs` on begins here. Null means that none was. */
+  /** Returns the start of the first normal second from `fromMs` on, or null if there is none. */
   calmMs(fromMs: number): number | null;
 }
 
 const WINDOWS_A_SECOND = 1_000 / WINDOW_MS;
 
 /**
- * `badMs` tells when a request showed that something is wrong, or Infinity. A second is calm if so
- * many did in it, as a share of those that fell due, as in the worst second before `beforeMs`, or
- * no more than `shareMin`. One in which nobody asks is neither calm nor disturbed.
+ * Classifies each second of a run as normal (calm) or disturbed. `badMs` returns when a request
+ * went wrong, or Infinity if it didn't. A second is calm if its ratio of bad to scheduled requests
+ * is at most `shareMin`, or no worse than in any second before `beforeMs`. A second without
+ * requests is neither.
  */
 export function calmOf(
   record: RunRecord,
@@ -43,7 +50,10 @@ export function calmOf(
   };
 }
 
-/** Each second has its share of bad requests, or NaN if nobody asked. */
+/**
+ * Returns the ratio of bad to scheduled requests for each sliding second, or NaN if it had no
+ * requests.
+ */
 function sharesOf({ requests: log, loadEndedMs }: RunRecord, badMs: (row: number) => number) {
   const windows = Math.floor(loadEndedMs / WINDOW_MS);
   const total = new Uint32Array(windows);
@@ -65,8 +75,8 @@ function sum(windows: Uint32Array, from: number): number {
 }
 
 /**
- * Latencies ascend, from due to served, for requests that fell due before. Infinity means that a
- * request was not served.
+ * Returns the sorted latencies of the requests that were scheduled before `beforeMs`. A request
+ * that was never served has Infinity.
  */
 export function latenciesBefore(log: RequestLog, beforeMs: number): Float64Array {
   const latencies: number[] = [];

@@ -3,7 +3,10 @@ import type { CitiesSeen } from '../run/record.ts';
 import { count, msText, timeText } from './html/figure-text.ts';
 import type { Check } from './verdict.ts';
 
-/** Judges a promotion or an arbiter. A run that has not measured what a bound asks for fails. */
+/**
+ * Checks a run against its bounds on disaster promotion, data loss and split brain. A bound fails
+ * if the run didn't measure it.
+ */
 export function cityChecks(
   seen: CitiesSeen | undefined,
   { promoted, rpoMs, banks }: Bounds,
@@ -33,7 +36,10 @@ export function cityChecks(
   return checks;
 }
 
-/** The terminal and the page show these rows. */
+/**
+ * Returns the label and value of each fact about a disaster promotion, for the text and HTML
+ * reports.
+ */
 export function cityFacts(seen: CitiesSeen, rtoMs: number | null): [string, string][] {
   return [
     ['promotion', outcomeText(seen)],

@@ -2,7 +2,10 @@ import { clusterOf, restingOf } from '../plan/cluster.ts';
 import type { Plan } from '../plan/plan.ts';
 import { pairsOfZones, roundTripOf, USUAL_TIMEOUTS } from '../world/topologies.ts';
 
-/** The terminal and the page say which cluster was drilled, and what was only assumed of it. */
+/**
+ * Returns the label and value of each fact about a plan's cluster, for the text and HTML reports.
+ * Values that are only assumed are marked.
+ */
 export function clusterFacts(plan: Plan): [string, string][] {
   const { zones, roundTrips, consensus } = clusterOf(plan);
   const { candidacyCityMs: near, candidacyRemoteMs: far } = consensus ?? USUAL_TIMEOUTS;

@@ -1,28 +1,29 @@
 import type { FaultSeen } from '../plan/plan.ts';
 import type { RunRecord } from '../run/record.ts';
 
-/** An incident has faults that began together, such as a zone's lines and its power. */
+/** A group of faults that started together, such as the loss of a zone's links and of its power. */
 export interface Incident {
   readonly atMs: number;
-  /** The incident ends with the last of its faults. Null means that the run broke off before. */
+  /** When the last of the incident's faults ended. Null if the run was aborted before that. */
   readonly endedMs: number | null;
-  /** The faults went on for as long as the load did, so nothing was asked without them. */
+  /** Whether the incident lasted until the load ended, so that no request was made after it. */
   readonly lasted: boolean;
   readonly faults: readonly FaultSeen[];
-  /** Units ascend. */
+  /** The units whose leader a fault affected, in ascending order. */
   readonly unitsHit: readonly number[];
   /**
-   * What happens up to here is put down to this incident, since the next one begins, or it has long
-   * ended.
+   * End of the period whose outages are attributed to this incident: when its faults end, but at
+   * least 5 s after its start, and never after the next incident starts.
    */
   readonly spanEndsMs: number;
 }
 
-/** Faults that begin so soon after each other are one incident. */
+/** Faults that start within this time of an incident's first fault belong to that incident. */
 const TOGETHER_MS = 100;
-/** A fault that is over in a moment may still be felt so much later. */
+/** Minimum period attributed to an incident, because even a momentary fault has lasting effects. */
 const SPAN_MS_MIN = 5_000;
 
+/** Groups a run's faults into incidents by their start times, in chronological order. */
 export function incidentsOf(record: RunRecord): Incident[] {
   const groups: FaultSeen[][] = [];
   for (const fault of [...record.faults].sort((a, b) => a.atMs - b.atMs)) {

@@ -2,16 +2,19 @@ import { topologyText } from '../plan/cluster.ts';
 import type { Report } from './report.ts';
 import type { Check } from './verdict.ts';
 
-/** Machines read a run as one line. Null is a time that never came, see docs/reference/drills.md. */
+/**
+ * A run's result as `--json` prints it. A time of null means "never". docs/reference/drills.md
+ * defines the fields.
+ */
 export interface JsonReport {
   readonly drill: string;
   readonly seed: number;
   readonly mode: 'simulated' | 'live';
   readonly topology: string;
   readonly verdict: 'pass' | 'fail';
-  /** True if the run had no bounds, so that availability was not judged. */
+  /** Whether the run had no pass criteria beyond safety, so that availability was not checked. */
   readonly safety_only: boolean;
-  /** What to change, if a bound was missed. */
+  /** Advice on what to change in the cluster, or null if the run met all its bounds. */
   readonly advice: string | null;
   readonly checks: readonly Check[];
   readonly offered_per_second: number;
@@ -21,8 +24,14 @@ export interface JsonReport {
   readonly acknowledged: number;
   readonly acknowledged_lost: number;
   readonly rto_ms: number | null;
-  /** Only a run with a promotion or an arbiter has these two. */
+  /**
+   * The span of acknowledged transfers that a disaster promotion lost. Present only if the run has
+   * a promotion or an arbiter.
+   */
   readonly rpo_ms?: number;
+  /**
+   * The outcome of the disaster promotion. Present only if the run has a promotion or an arbiter.
+   */
   readonly promotion?: {
     readonly promoted_ms: number | null;
     readonly refusal: string | null;
@@ -37,9 +46,9 @@ export interface JsonReport {
     readonly p99: number | null;
     readonly p999: number | null;
   };
-  /** A live run has no hash. */
+  /** Hash of all events of a simulated run, equal for identical runs. Null on real processes. */
   readonly run_hash: string | null;
-  /** True if the verdict is `pass`. All commands tell of success by this name. */
+  /** Whether the verdict is `pass`. All commands report success under this key. */
   readonly ok: boolean;
 }
 

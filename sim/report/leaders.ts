@@ -1,6 +1,7 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { LeaderChange, RunRecord } from '../run/record.ts';
 
+/** Answers which server led each unit at any time of a recorded run. */
 export class Leaders {
   readonly #changes: readonly LeaderChange[][];
   readonly #zones: ReadonlyMap<ServerId, string>;
@@ -11,12 +12,12 @@ export class Leaders {
     this.#zones = new Map(servers.map(({ id, zone }) => [id, zone]));
   }
 
-  /** Changes ascend by time. */
+  /** Returns a unit's leader changes in chronological order. */
   of(unit: number): readonly LeaderChange[] {
     return this.#changes[unit] ?? [];
   }
 
-  /** Server 0 means that nobody led. */
+  /** Returns the server that led the unit at `atMs`, or 0 if it had no leader. */
   at(unit: number, atMs: number): ServerId {
     return this.of(unit).findLast((change) => change.atMs <= atMs)?.server ?? 0;
   }
@@ -29,7 +30,7 @@ export class Leaders {
     return this.#zones.get(server) ?? null;
   }
 
-  /** Changes at `fromMs` and `toMs` themselves are left out. */
+  /** Returns a unit's leader changes strictly between `fromMs` and `toMs`. */
   changes(unit: number, fromMs: number, toMs: number): LeaderChange[] {
     return this.of(unit).filter(({ atMs }) => atMs > fromMs && atMs < toMs);
   }

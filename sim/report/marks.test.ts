@@ -8,8 +8,8 @@ import { logOf } from './testing/records.ts';
 const times = (marks: Marks) => (Object.keys(MARK_NAMES) as MarkId[]).map((id) => marks[id].atMs);
 const markRun = (record: RunRecord) => marksOf(lookAt(record));
 
-describe('the marks of a failover', () => {
-  it('are its stations in order', () => {
+describe('the milestones of a failover', () => {
+  it('are found in order', () => {
     // Errors end with the request that was due at 1,440; the first second without is the one from
     // 1,500. Requests of unit 1 take 25 ms, more than twice 5 ms, until 3,000.
     const expected = [1_000, 1_000, 1_320, 1_400, 1_450, 1_500, 3_000, 2_500, 3_000];
@@ -31,7 +31,7 @@ describe('the marks of a failover', () => {
     expect(run.T8).toMatchObject({ why: 'leaders stayed where they were' });
   });
 
-  it('tell what should have happened and did not', () => {
+  it('flag those that should have been reached and were not', () => {
     const { leaders } = failover();
     const away = markRun(failover({ leaders: leaders.slice(0, 4) })).run;
     expect(away.T8).toEqual({
@@ -51,7 +51,7 @@ describe('the marks of a failover', () => {
     }
   });
 
-  it('have leaders that are home when a fault ends that lasted as long as the load', () => {
+  it('count failback at the end of a fault that lasted as long as the load', () => {
     const [before, after] = [failover().leaders.slice(0, 4), { unit: 1, server: 1, term: 3 }];
     const faults = [faultSeen({ endedMs: 4_000 })];
     const home = markRun(failover({ faults, leaders: [...before, { ...after, atMs: 5_000 }] })).run;
@@ -60,13 +60,13 @@ describe('the marks of a failover', () => {
     expect(away.T8).toMatchObject({ atMs: null, missing: false });
   });
 
-  it('say that a fault went on when the run broke off', () => {
+  it('say that a fault was still active when the run was aborted', () => {
     const { run } = markRun(failover({ faults: [faultSeen({ endedMs: null })] }));
     expect(run.T7).toEqual({ atMs: null, why: 'the fault lasted to the end', missing: false });
     expect(run.T8).toMatchObject({ atMs: null, missing: false });
   });
 
-  it('take a new leader for the first sign if nobody was seen to ask for votes', () => {
+  it('take a new leader as the detection if no candidacy was recorded', () => {
     expect(markRun(failover({ candidacies: [] })).run.T2).toEqual({ atMs: 1_400 });
     const other = [{ atMs: 1_100, unit: 2, server: 3, term: 2 }];
     expect(markRun(failover({ candidacies: other })).run.T2).toEqual({ atMs: 1_400 });
@@ -84,7 +84,7 @@ describe('the marks of a failover', () => {
     expect([T4.atMs, T5.atMs, T6.atMs]).toEqual([1_450, 1_500, 1_500]);
   });
 
-  it('call nothing normal before the last first success of several incidents', () => {
+  it('call nothing normal before the recovery from the last of several incidents', () => {
     const rows = FAILOVER_ROWS.map((row) =>
       row.unit === 2 && row.due >= 3_500 && row.due < 3_700 ? { ...row, done: 3_700 } : row,
     );
@@ -102,7 +102,7 @@ describe('the marks of a failover', () => {
     expect(run.T1.atMs).toBe(1_003);
   });
 
-  it('hold nothing against a run whose requests were in as much trouble before', () => {
+  it('accept an error rate that was as high before the fault', () => {
     const rows = HEALTHY.map((row, i) => (i % 10 === 0 ? { ...row, retries: 1 } : row));
     expect(markRun(failover({ requests: logOf(rows) })).run.T5.atMs).toBeNull();
   });
@@ -118,7 +118,7 @@ describe('several faults', () => {
     expect(incidents[0]!.incident).toMatchObject({ atMs: 999, endedMs: 2_501, unitsHit: [1, 2] });
   });
 
-  it('have marks of their own; the run has the first of what goes wrong and the last of what comes right', () => {
+  it('have their own milestones; the run has the earliest failure and the latest recovery', () => {
     const { incidents, run } = markRun(failover({ faults: [second, faultSeen()] }));
     expect(incidents.map(({ marks }) => times(marks))).toEqual([
       [1_000, 1_000, 1_320, 1_400, 1_450, 1_500, 3_000, 2_500, 3_000],
@@ -128,7 +128,7 @@ describe('several faults', () => {
   });
 });
 
-it('has no marks without faults', () => {
+it('has no milestones without faults', () => {
   expect(times(markRun(failover({ faults: [] })).run)).toEqual(Array(9).fill(null));
 });
 

@@ -9,7 +9,7 @@ import { erredMs, servedMs } from './requests.ts';
 import { msUp } from './round.ts';
 import { WINDOW_MS } from './windows.ts';
 
-/** Every failure has these stations, in the order in which they usually come. */
+/** The milestones of a failure and its recovery, in their usual order. */
 export const MARK_NAMES = {
   T0: 'fault begins',
   T1: 'first error at a client',
@@ -25,28 +25,30 @@ export type MarkId = keyof typeof MARK_NAMES;
 
 export type Mark =
   | { readonly atMs: number }
-  /**
-   * The station was not reached, and the text says why. `missing` means that it should have been.
-   */
+  /** A milestone that wasn't reached, and `why`. `missing` means that it should have been. */
   | { readonly atMs: null; readonly why: string; readonly missing: boolean };
 
 export type Marks = Readonly<Record<MarkId, Mark>>;
 
 export interface RunMarks {
   readonly incidents: readonly { readonly incident: Incident; readonly marks: Marks }[];
-  /** The run's marks reach from the first fault to when the last has passed. */
+  /**
+   * The milestones of the whole run: the earliest T0 to T2 and the latest T3 to T8 of all
+   * incidents.
+   */
   readonly run: Marks;
 }
 
 /**
- * Latency is normal when at most 1 % of requests take longer than twice the p99 before the first
- * fault.
+ * A request counts as slow if its latency exceeds this multiple of the p99 before the first fault.
  */
 const SLOW_TIMES = 2;
+/** Fraction of slow requests that always counts as normal. */
 const SLOW_SHARE = 0.01;
 const NOT_UNDER_LOAD = 'not while the load lasted';
 const NEVER_CALM = 'not while the fault lasted, which was to the end';
 
+/** Computes the recovery milestones T0 to T8 for each incident, and for the whole run. */
 export function marksOf({ record, outages }: Seen): RunMarks {
   const incidents = incidentsOf(record);
   const leaders = new Leaders(record);
@@ -57,9 +59,9 @@ export function marksOf({ record, outages }: Seen): RunMarks {
       interruptions.length === 0
         ? not('no unit was interrupted')
         : at(Math.max(...interruptions.map(({ toMs }) => toMs)), 'a unit did not recover');
-    // Clients may wait for long before they see an error.
+    // Clients may wait long before they see an error, so look as far as the next incident.
     const untilNext = { ...incident, spanEndsMs: incidents[i + 1]?.atMs ?? record.endedMs };
-    // Errors and slow answers may come so late that no whole second of load follows.
+    // Errors and slow answers may come so late that no full second of load follows them.
     const erred = firstError(record.requests, untilNext);
     const unlessLate = ({ atMs }: Mark, why: string): string =>
       atMs === null || atMs < record.loadEndedMs - 1_000 ? why : NOT_UNDER_LOAD;
@@ -106,8 +108,8 @@ function firstError(log: RequestLog, { atMs, spanEndsMs }: Incident): Mark {
 }
 
 /**
- * The first sign that others know is somebody who asks for votes for a unit that was hit, or leads
- * it.
+ * Returns when a failure was detected (T2): the first candidacy or new leader in a unit whose
+ * leader was hit.
  */
 function detected(record: RunRecord, leaders: Leaders, incident: Incident): Mark {
   const { atMs, spanEndsMs, unitsHit } = incident;
@@ -134,8 +136,9 @@ function newLeaders(leaders: Leaders, incident: Incident, endedMs: number): Mark
 }
 
 /**
- * Nothing is normal before `back`: while a unit gives no success its clients may just wait, and the
- * answers that took so long come with the first success.
+ * Returns the start of the first normal second after a disturbance (T5 or T6). It is never before
+ * `back`, when all units answer again: until then clients may just be waiting, and their slow
+ * answers arrive with the first success.
  */
 function normalAgain(calm: Calm, incident: Incident, back: Mark, elseWhy: string): Mark {
   if (back.atMs === null && back.missing) return back;
@@ -148,7 +151,7 @@ function normalAgain(calm: Calm, incident: Incident, back: Mark, elseWhy: string
   return not(lasted ? NEVER_CALM : NOT_UNDER_LOAD, !lasted);
 }
 
-/** All units that were hit are led from the zones that led them at the start. */
+/** Returns when all affected units were again led from their original zones (failback, T8). */
 function failedBack(leaders: Leaders, incident: Incident, endedMs: number): Mark {
   const { atMs, endedMs: healedMs, unitsHit, lasted } = incident;
   const left = unitsHit.filter((unit) =>
@@ -165,7 +168,10 @@ function failedBack(leaders: Leaders, incident: Incident, endedMs: number): Mark
   return home === undefined ? not('not all leaders returned to their zones', !lasted) : at(home);
 }
 
-/** What was before the first fault is normal, less what that fault met on its way. */
+/**
+ * Returns classifiers for normal errors and latency. The baseline ends 100 ms before the first
+ * fault, to leave out the requests that were in flight then.
+ */
 function normalOf(record: RunRecord, firstFaultMs: number) {
   const log = record.requests;
   const beforeMs = firstFaultMs - WINDOW_MS;
@@ -182,8 +188,8 @@ function normalOf(record: RunRecord, firstFaultMs: number) {
 }
 
 /**
- * The run has the first T0 to T2 and the last T3 to T8. A mark that is missing for some fault is
- * missing for the run.
+ * Combines the milestones of all incidents: the earliest T0 to T2, and the latest T3 to T8. A
+ * milestone that any incident missed is missed by the run.
  */
 function overAll(all: readonly Marks[]): Marks {
   const pick = (id: MarkId): Mark => {
@@ -204,7 +210,10 @@ function overAll(all: readonly Marks[]): Marks {
   return { ...run, T5: notBefore(run.T4, run.T5), T6: notBefore(run.T4, run.T6) };
 }
 
-/** A later incident may interrupt a unit, and yet be too small to be seen in all requests. */
+/**
+ * Delays `normal` until `back`, when all units answer again. A later incident may interrupt one
+ * unit, and yet be too small to show in the overall errors and latency.
+ */
 function notBefore(back: Mark, normal: Mark): Mark {
   if (back.atMs === null || normal.atMs === null) return normal;
   return { atMs: Math.max(back.atMs, normal.atMs) };

@@ -60,7 +60,7 @@ describe('availability', () => {
     });
   });
 
-  it('does not count a pair in which nobody asked and nobody waited', () => {
+  it('does not count a pair in which no request was scheduled or waiting', () => {
     const rows = [
       { due: 0, done: 5 },
       { due: 2_000, done: 2_350 },
@@ -70,7 +70,7 @@ describe('availability', () => {
     expect(measure(rows).pairs).toEqual({ counted: 5, failed: 3 });
   });
 
-  it('forgives a window before whose end a request fell due that was answered at once', () => {
+  it('does not fail a window for a request just before its end that was answered at once', () => {
     expect(measure([{ due: 98, done: 103 }]).pairs).toEqual({ counted: 2, failed: 0 });
     expect(measure([{ due: 98, done: 199 }]).pairs).toEqual({ counted: 2, failed: 1 });
   });
@@ -96,19 +96,19 @@ describe('answered within 2 s', () => {
 });
 
 describe('latency', () => {
-  it('takes nearest ranks from due time', () => {
+  it('uses nearest ranks, and counts from the scheduled time', () => {
     const rows = Array.from({ length: 1_000 }, (_, i) => ({ due: i, done: i + (i + 1) / 4 }));
     expect(measure(rows).latencyMs).toEqual({ p50: 125, p99: 247.5, p999: 249.8 });
   });
 
-  it('counts whoever was not served as slower than all', () => {
+  it('counts unserved requests as the slowest', () => {
     const rows = Array.from({ length: 100 }, (_, i) => ({ due: i, done: i < 2 ? null : i + 7 }));
     expect(measure(rows).latencyMs).toEqual({ p50: 7, p99: null, p999: null });
   });
 });
 
 describe('gaps and recovery', () => {
-  it('takes the longest time between successes while somebody waited, of each unit', () => {
+  it("finds each unit's longest time between successes with requests waiting", () => {
     const { units, longestGapMs, rtoMs } = measure(STOPPED, LOSS);
     // The last success before was at 985, and from then on nobody waited until 1,000.
     expect(units).toEqual([
@@ -127,7 +127,7 @@ describe('gaps and recovery', () => {
     ).toBe(7);
   });
 
-  it('lets no client that gives up end a gap', () => {
+  it('does not end a gap when a client gives up', () => {
     const rows: Row[] = [
       { due: 100, done: 300, outcome: Outcome.failed },
       { due: 500, done: 510 },
@@ -135,12 +135,12 @@ describe('gaps and recovery', () => {
     expect(measure(rows).longestGapMs).toBe(410);
   });
 
-  it('counts recovery from the fault, although answers on their way still come', () => {
+  it('counts recovery from the fault, although answers in flight still arrive', () => {
     const rows = [...STOPPED, { unit: 1, due: 999, done: 1_008 }];
     expect(measure(rows, LOSS)).toMatchObject({ rtoMs: 450, longestGapMs: 442 });
   });
 
-  it('tells a short interruption too if another leader ended it', () => {
+  it('reports a short interruption too if a leader change ended it', () => {
     const quick = HEALTHY.map((row) =>
       row.unit === 1 && row.due === 1_000 ? { ...row, done: 1_040 } : row,
     ).filter(({ unit, due }) => unit !== 1 || due <= 1_000 || due >= 1_040);
@@ -151,14 +151,14 @@ describe('gaps and recovery', () => {
     ).toBe(40);
   });
 
-  it('does not take a unit for back that stumbles again within a second', () => {
+  it('does not count a unit as recovered if it fails again within a second', () => {
     const again = STOPPED.map((row) =>
       row.unit === 1 && row.due >= 2_000 && row.due < 2_200 ? { ...row, done: 2_200 } : row,
     );
     expect(measure(again, LOSS).rtoMs).toBe(1_200);
   });
 
-  it('puts what waits when the next fault begins down to that one', () => {
+  it('attributes requests that wait when the next fault starts to that fault', () => {
     const flapping = HEALTHY.map((row) => {
       const stopped = [1_000, 2_000].find((at) => row.due >= at - 10 && row.due < at + 200);
       return row.unit === 1 && stopped !== undefined ? { ...row, done: stopped + 200 } : row;
@@ -177,7 +177,7 @@ describe('gaps and recovery', () => {
     expect([rtoMs, longestGapMs]).toEqual([null, 5_000]);
   });
 
-  it('takes a unit without a leader for down although nobody asks', () => {
+  it('counts a unit without a leader as down even without requests', () => {
     const rows = [
       { due: 500, done: 505 },
       { due: 2_500, done: 2_505 },
@@ -219,12 +219,12 @@ describe('gaps and recovery', () => {
     expect(measure(STOPPED, { leaders, faults: [fault(1_000, null, [])] }).rtoMs).toBe(450);
   });
 
-  it('puts nothing down to a fault that met no leader', () => {
+  it('attributes nothing to a fault that hit no leader', () => {
     expect(measure(STOPPED, { faults: [fault(1_000, null, [])] }).rtoMs).toBe(0);
   });
 });
 
-it('tells what was lost of what was acknowledged', () => {
+it('reports how many acknowledged transfers were lost', () => {
   const acknowledged = { acknowledged: 400, found: 398, lost: ['0x1', '0x2'] };
   expect(measure(HEALTHY, { acknowledged })).toMatchObject({
     acknowledged: 400,

@@ -7,22 +7,28 @@ import { rowsByUnit, servedMs } from './requests.ts';
 import { msUp, perSecond, shareDown } from './round.ts';
 import { type Pairs, pairsOf } from './windows.ts';
 
-/** Clients have seen these figures, which are rounded once for all. docs/reference/drills.md defines each. */
+/**
+ * What clients observed in a run, already rounded for all outputs. docs/reference/drills.md defines
+ * each metric.
+ */
 export interface Metrics {
   readonly requests: RequestCounts;
   readonly offeredPerSecond: number;
-  /** These transfers were booked while the load lasted. */
+  /** Transfers booked per second while the load lasted. */
   readonly transfersPerSecond: number;
-  /** This share of (unit, 100 ms) pairs had a success, among those in which anybody asked. */
+  /**
+   * Fraction of 100 ms windows, counted per unit, that had a success. Idle windows are left out.
+   */
   readonly availability: number;
+  /** The numbers of (unit, 100 ms window) pairs behind `availability`. */
   readonly pairs: { readonly counted: number; readonly failed: number };
-  /** The share is that of all requests that were offered. */
+  /** Fraction of all scheduled requests that were served within 2 s. */
   readonly answeredWithin2s: number;
   readonly acknowledged: number;
   readonly acknowledgedLost: number;
   /**
-   * The last unit that a fault interrupted had its first success so long after it. Null means that
-   * it never had one.
+   * Recovery time: the longest interruption of any unit by a fault. 0 if none was interrupted, and
+   * null if one never recovered.
    */
   readonly rtoMs: number | null;
   readonly longestGapMs: number;
@@ -44,15 +50,14 @@ export interface UnitMetrics {
   readonly hit: boolean;
   readonly longestGapMs: number;
   /**
-   * The unit's worst interruption by a fault took so long. 0 means that none interrupted it, and
-   * null that it did not come back.
+   * The unit's longest interruption by a fault. 0 if it had none, and null if it never recovered.
    */
   readonly rtoMs: number | null;
 }
 
 /**
- * Latencies are those from due to answered. Who was not served counts as slower than all, and a
- * percentile that is one of those is null.
+ * Latency percentiles in ms, from a request's scheduled time to its answer. Unserved requests count
+ * as the slowest, and a percentile that falls on one of them is null.
  */
 export interface Latency {
   readonly p50: number | null;
@@ -60,17 +65,22 @@ export interface Latency {
   readonly p999: number | null;
 }
 
-/** Several figures are made of these parts of a run. */
+/**
+ * A run's record with the availability windows and outages derived from it, which several metrics
+ * share.
+ */
 export interface Seen {
   readonly record: RunRecord;
   readonly pairs: Pairs;
   readonly outages: readonly UnitOutages[];
 }
 
+/** Derives the availability windows and each unit's outages from a run's writes. */
 export function lookAt(record: RunRecord): Seen {
   const { requests, plan } = record;
   const byUnit = rowsByUnit(requests, plan.units);
-  // Leaders may go on answering reads while commits wait, which would hide the outage.
+  // Ignore reads: a leader may keep answering them while commits stall, which would hide the
+  // outage.
   const isWatched = (row: number): boolean => requests.transfers[row]! > 0 || plan.load.reads === 1;
   const watched = byUnit.map((rows) => rows.filter(isWatched));
   return {

@@ -9,35 +9,40 @@ import { WINDOW_MS } from './windows.ts';
 
 export interface UnitOutages {
   readonly unit: number;
-  /** Some fault met the unit's leader. */
+  /** Whether any fault affected the unit's leader. */
   readonly hit: boolean;
   readonly longest: Gap | null;
-  /**
-   * Each incident, by its place in incidentsOf, has the gap by which it interrupted the unit, or
-   * null.
-   */
+  /** For each incident of the run, in order, the outage that it caused in this unit, or null. */
   readonly interruptions: readonly (Gap | null)[];
 }
 
-/** A unit that stumbles again so soon has not been back. */
+/** A unit that has another definite outage within this time hasn't recovered: both count as one. */
 const BACK_FOR_MS = 1_000;
 
-/** The unit was asked in a gap and gave no success. */
+/** A period in which a unit had requests waiting and served none, or had no leader. */
 export interface Gap {
   readonly fromMs: number;
-  /** Infinity means that no success came any more. */
+  /** When the unit served again, or Infinity if it never did. */
   readonly toMs: number;
 }
 
 interface Stop extends Gap {
-  /** The leader changed, or a crowd of requests waited. Otherwise a single one may have been slow. */
+  /**
+   * Whether this is definitely an outage: the leader changed, or at least 5 requests waited.
+   * Otherwise a single request may just have been slow.
+   */
   readonly isSure: boolean;
 }
 
+/** Number of waiting requests from which a gap in service is definitely an outage. */
 const CROWD = 5;
-/** A client gives up a silent server within this time. */
+/** Longest time that a client needs to abandon an unresponsive server for another one. */
 const DETOUR_MS_MAX = 2_000;
 
+/**
+ * Finds each unit's longest gap in service, and its outage in each incident. `byUnit` has the
+ * indexes of each unit's requests, from unit 1 on.
+ */
 export function outagesOf(
   record: RunRecord,
   byUnit: readonly Uint32Array[],
@@ -65,7 +70,7 @@ export function outagesOf(
     const interruptions = incidents.map((incident) => {
       const election = electionOf(incident, leaders.of(unit), ends.successes, noticedMs);
       for (const gap of election) longest = longer(longest, gap);
-      // A leader that no fault has met may still lose its majority.
+      // A leader that no fault has hit may still lose its majority.
       const isHandover = election.every((gap) => lengthMs(gap) <= WINDOW_MS);
       if (isHandover && !incident.unitsHit.includes(unit)) return null;
       return interruption(
@@ -79,11 +84,12 @@ export function outagesOf(
 }
 
 /**
- * A request waits for its unit from its due time, unless its client was still leaving a silent server
- * while later writes were served. Under a light load that wait would pass for the unit's.
+ * Returns the time from which each request counts as waiting for its unit. That is its scheduled
+ * time, unless its client was still failing over from an unresponsive server while later writes
+ * were served. Under a light load, that wait would be mistaken for an outage of the unit.
  */
 function askedTimes({ requests: log, faults }: RunRecord, leaders: Leaders): Float64Array {
-  // A paused gateway may resume before its client has left it. The text begins with the kind.
+  // A paused gateway may resume before its client has left it. A fault's text begins with its kind.
   const pauses = faults.filter(({ text }) => text.startsWith('pause'));
   const resumedMs = (row: number): number => {
     const [unit, dueMs] = [log.unit[row]!, log.dueMs[row]!];
@@ -106,8 +112,9 @@ function askedTimes({ requests: log, faults }: RunRecord, leaders: Leaders): Flo
 }
 
 /**
- * A unit that loses its leader is down until it has another, whether or not anybody asks. That counts
- * from a fault that met the leader, unless it was seen to serve afterwards, or has outlasted all timeouts.
+ * Returns the period in which an incident left a unit without a leader, if any. It counts as an
+ * outage even without requests. It starts at the fault if that hit the leader, except if the leader
+ * served afterwards or outlasted all timeouts (`noticedMs`): then it starts at the leader change.
  */
 function electionOf(
   { atMs, spanEndsMs, unitsHit }: Incident,
@@ -129,18 +136,16 @@ function electionOf(
 }
 
 /**
- * The longest of the unit's gaps within the incident's span that are longer than 100 ms or in which
- * its leader changed; a sure one after less than 1 s of service continues the last. It counts from
- * the fault if it begins within 100 ms of it: answers that were already on their way are no
- * service.
+ * Returns a unit's longest outage within an incident's span, or null. A definite gap after less
+ * than 1 s of service continues the previous one. A gap that starts within 100 ms of the fault
+ * counts from the fault, because answers that were already in flight are not service.
  */
 function interruption({ atMs, spanEndsMs }: Incident, gaps: readonly Stop[]): Gap | null {
   let longest: Gap | null = null;
   let current: Gap | null = null;
   for (const gap of gaps) {
     if (gap.toMs <= atMs) continue;
-    // A gap that begins just before the next incident and outlasts its begin is put down to that
-    // one.
+    // A gap that starts just before the next incident, and extends into it, belongs to that one.
     const next = gap.toMs > spanEndsMs && gap.fromMs >= spanEndsMs - WINDOW_MS;
     if (next || gap.fromMs >= spanEndsMs) break;
     const backMs: number = gap.fromMs - (current?.toMs ?? Number.NEGATIVE_INFINITY);
@@ -164,9 +169,9 @@ export function lengthMs({ fromMs, toMs }: Gap): number {
 }
 
 /**
- * A gap begins with a success, or with the first request that falls due after it if none was
- * waiting then, and lasts to the next success. While nobody waits there is no gap. A client that
- * gives up ends none, since it had no success. By `crowdedMs` a crowd has asked since the gap began.
+ * Calls `onGap` for each period in which requests waited without a success. A gap starts at a
+ * success, or at the next request if none was waiting, and ends at the next success. A client that
+ * gives up doesn't end it. `crowdedMs` is when the 5th request since the previous success arrived.
  */
 function eachGap(
   asks: Float64Array,
@@ -204,7 +209,10 @@ function eachGap(
     onGap({ fromMs: sinceMs, toMs: Number.POSITIVE_INFINITY }, crowdedMs());
 }
 
-/** Requests end with a success, or with a client that gave up. The times ascend. */
+/**
+ * Returns the sorted times at which the given requests succeeded, and at which their clients gave
+ * up.
+ */
 function endsOf(log: RequestLog, rows: Uint32Array) {
   const successes = new Float64Array(rows.length);
   const failures: number[] = [];

@@ -1,8 +1,8 @@
 import type { Fault, Target } from '../plan/faults.ts';
 
 /**
- * What a year brings is an assumption that the reader may change. Only the report's year cost rests
- * on it.
+ * A class of faults, with its assumed frequency. Only the report's projection of yearly downtime
+ * depends on it.
  */
 export interface FaultClass {
   readonly name: string;
@@ -21,7 +21,7 @@ export const CLASSES = {
   planned: { name: 'planned work', perYear: 52, rate: 'once a week' },
 } as const satisfies Record<string, FaultClass>;
 
-/** Faults that begin together are one event, of the rarest class among them. */
+/** Returns the class of an incident: the rarest class among the faults that started together. */
 export function classOf(faults: readonly Fault[]): FaultClass {
   const zones = new Set(faults.flatMap(zonesDown));
   if (zones.size > 1) return CLASSES.cities;
@@ -69,7 +69,7 @@ function zonesDown(fault: Fault): string[] {
     fault.kind === 'wipe';
   if (!ends) return [];
   if ('zone' in fault.at) return [fault.at.zone];
-  // A city is more than one zone.
+  // A city counts as two zones.
   return 'city' in fault.at ? [`${fault.at.city} one`, `${fault.at.city} two`] : [];
 }
 

@@ -8,15 +8,15 @@ import { marksOf, type RunMarks } from './marks.ts';
 import { lookAt, type Metrics, metricsOf } from './metrics.ts';
 import { type Check, checksOfAnyRun, checksOfBounds } from './verdict.ts';
 
-/** A run is judged by these, besides what was seen of it. */
+/** What a run is judged against: its hypothesis and bounds, with the command that repeats it. */
 export interface Judged {
   readonly hypothesis: string;
   readonly bounds: Bounds;
-  /** This command repeats the run. */
+  /** The command line that repeats the run. */
   readonly again: string;
 }
 
-/** The text, the JSON line and the page show nothing else. */
+/** Everything that the text, JSON and HTML reports of a run show. */
 export interface Report extends Judged {
   readonly record: RunRecord;
   readonly metrics: Metrics;
@@ -24,9 +24,9 @@ export interface Report extends Judged {
   readonly budget: Budget;
   readonly checks: readonly Check[];
   readonly verdict: 'pass' | 'fail';
-  /** The run had no bounds, so that a pass says nothing of availability. */
+  /** Whether the run had no bounds, so that a pass says nothing about availability. */
   readonly isSafetyOnly: boolean;
-  /** What to change, if a bound was missed. */
+  /** Advice on what to change in the cluster, or null if the run met all its bounds. */
   readonly advice: string | null;
 }
 
@@ -38,16 +38,20 @@ export function judgedBy({ hypothesis, bounds = {} }: Plan, again: string): Judg
   return { hypothesis: hypothesis ?? usual, bounds, again };
 }
 
-/** A run without bounds gets this in place of a pass. */
+/** Returns the summary that replaces "pass" for a run in which only safety was checked. */
 export function safeText({ metrics }: Report): string {
   return `The books were safe. Availability was not judged, because the plan has no bounds. The longest outage lasted ${timeText(metrics.longestGapMs)}.`;
 }
 
-/** A pass must not be taken for one of availability, which a light or short run can't judge. */
+/**
+ * Returns a warning to append to the verdict if availability had no bound, as in a light or short
+ * run, else an empty string.
+ */
 export function unboundedText({ bounds }: Report): string {
   return bounds.availability === undefined ? ' Availability had no bound.' : '';
 }
 
+/** Computes a recorded run's metrics, checks and verdict. */
 export function reportOf(record: RunRecord, judged: Judged): Report {
   const seen = lookAt(record);
   const metrics = metricsOf(seen);

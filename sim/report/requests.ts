@@ -1,22 +1,22 @@
 import { Outcome, type RequestLog } from '../load/request-log.ts';
 
 /**
- * A request is served when it is booked, read, or refused as the ledger's rules demand, which is an
- * entry of the log like any other. A client that gave up, or waited in vain, was not served.
+ * Whether request number `row` was served: booked, read, or refused by the ledger's rules. A
+ * refusal counts, because it is a committed result too.
  */
 export function isServed(log: RequestLog, row: number): boolean {
   const outcome = log.outcome[row];
   return outcome === Outcome.ok || outcome === Outcome.refused;
 }
 
-/** Infinity means that the request was never served. */
+/** Returns when request number `row` was served, or Infinity if it never was. */
 export function servedMs(log: RequestLog, row: number): number {
   return isServed(log, row) ? log.answeredMs[row]! : Number.POSITIVE_INFINITY;
 }
 
 /**
- * The client saw an error then: it sent the request again, or gave it up. Infinity means that it saw
- * none, be it that it still waits.
+ * Returns when the client first retried or gave up request number `row`. Returns Infinity if it did
+ * neither, even if it is still waiting.
  */
 export function erredMs(log: RequestLog, row: number): number {
   const againMs = log.sentAgainMs[row]!;
@@ -25,7 +25,10 @@ export function erredMs(log: RequestLog, row: number): number {
   return Number.isNaN(gaveUpMs) ? Number.POSITIVE_INFINITY : gaveUpMs;
 }
 
-/** Each unit from 1 on has its rows by due time, and index 0 stays empty. */
+/**
+ * Returns the indexes of each unit's requests, in scheduled order. Units start at 1, so entry 0 is
+ * empty.
+ */
 export function rowsByUnit(log: RequestLog, units: number): Uint32Array[] {
   const counts = new Uint32Array(units + 1);
   for (let row = 0; row < log.count; row++) counts[log.unit[row]!]! += 1;

@@ -1,20 +1,23 @@
 /**
- * Figures are rounded here and nowhere else, always against ourselves, so that the page, the JSON
- * line and the verdict hold the same ones.
+ * Rounding of a run's metrics. It is done only here, so that the HTML, the JSON and the verdict
+ * agree, and fractions and times are rounded to the cluster's disadvantage.
  */
 
-/** A share is rounded down to a millionth, so that what is not all is never shown as 1. */
+/**
+ * Returns `part / whole` rounded down to a millionth, so that less than all never shows as 1.
+ * Returns 0 if `whole` is 0.
+ */
 export function shareDown(part: number, whole: number): number {
   return whole === 0 ? 0 : Math.floor((part * 1e6) / whole) / 1e6;
 }
 
-/** Milliseconds are rounded up to a tenth. A time that never came is null. */
+/** Rounds a time up to 0.1 ms. Returns null for an infinite time or NaN. */
 export function msUp(ms: number): number | null {
-  // Less than a nanosecond is the dust of floating-point sums.
+  // Ignore an excess below 1 ns, which is floating-point error.
   return Number.isFinite(ms) ? Math.max(0, Math.ceil(ms * 10 - 1e-5)) / 10 : null;
 }
 
-/** The rate is rounded to a tenth a second. */
+/** Returns `count` per second over `ms`, rounded to 0.1. */
 export function perSecond(count: number, ms: number): number {
   return ms <= 0 ? 0 : Math.round((count * 10_000) / ms) / 10;
 }

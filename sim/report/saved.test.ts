@@ -26,7 +26,7 @@ describe('a saved run', () => {
     expect(loadRun(saveRun(empty, judged)).record).toEqual(empty);
   });
 
-  it('of an older release has faults that end with the load, and errors when they were over', () => {
+  it('of an older release has faults that end with the load, and errors at the final answer', () => {
     const older = JSON.parse(saveRun(failover({ faults: [faultSeen({ endedMs: null })] }), judged));
     delete older.record.requests.sentAgainMs;
     const { faults, requests } = loadRun(JSON.stringify(older)).record;

@@ -8,12 +8,17 @@ import { parsePlan } from '../plan/parse.ts';
 import type { RunRecord } from '../run/record.ts';
 import type { Judged } from './report.ts';
 
-/** The report can be made again from a saved run, also by a later release. */
+/**
+ * Format tag of a saved run. Later releases must still be able to make a report from such a file.
+ */
 const FORMAT = 'evenkeel run 1';
-/** The requests are packed into a few strings, and don't count. */
+/**
+ * Limit on the number of JSON values in a saved run. The requests are packed into a few strings,
+ * and don't count.
+ */
 const VALUES_MAX = 10_000_000;
 
-/** The error says why a file is no saved run. */
+/** Thrown if a file is not a valid saved run. The message says why. */
 export class SavedRunError extends EvenkeelError {
   constructor(why: string, cause?: unknown) {
     super('saved_run_invalid', `this is no saved run: ${why}`, { cause });
@@ -23,6 +28,7 @@ export class SavedRunError extends EvenkeelError {
 
 type Column = Float64Array | Uint16Array | Uint8Array;
 
+/** Serializes a run as JSON, with each column of the request log deflated and in base64. */
 export function saveRun(record: RunRecord, { hypothesis, bounds, again }: Judged): string {
   const { count, ...columns } = record.requests;
   const packed = Object.fromEntries(Object.entries(columns).map(([name, of]) => [name, pack(of)]));
@@ -36,6 +42,7 @@ export function saveRun(record: RunRecord, { hypothesis, bounds, again }: Judged
   return JSON.stringify(saved, (_, value) => (typeof value === 'bigint' ? `${value}` : value));
 }
 
+/** Parses a run that `saveRun` of this or an earlier release wrote. Throws `SavedRunError`. */
 export function loadRun(text: string): { readonly record: RunRecord; readonly judged: Judged } {
   const { record, hypothesis, bounds, again } = parse(text);
   const { count, ...columns } = record.requests;
@@ -64,7 +71,7 @@ export function loadRun(text: string): { readonly record: RunRecord; readonly ju
   const requests: RequestLog = { ...known, sentMs, sentAgainMs };
   const plan = planOf(record.plan);
   checkRequests(requests, plan.units);
-  // Older releases did not say that what still went on was ended with the load.
+  // Earlier releases wrote null for a fault that lasted until the load ended.
   const faults = record.faults.map((fault) => ({
     ...fault,
     endedMs: fault.endedMs ?? record.loadEndedMs,
@@ -77,7 +84,10 @@ function pack(column: Column): string {
   return deflateRawSync(bytes, { level: 1 }).toString('base64');
 }
 
-/** No more comes out than the rows need, whatever a file says. */
+/**
+ * Inflates one column of `count` values. The output is capped at that size, as a guard against
+ * decompression bombs.
+ */
 function unpack<T extends Column>(
   name: string,
   packed: string,
@@ -133,7 +143,7 @@ function planOf(plan: unknown): RunRecord['plan'] {
 }
 
 const MS = z.number();
-/** A day at 10,000 a second has no more. */
+/** Limit on the requests in a saved run: more than a day at 10,000 per second. */
 const REQUESTS_MAX = 1_000_000_000;
 const minor = z
   .string()
@@ -154,12 +164,18 @@ const RECORD = z.object({
     answeredMs: z.string(),
     unit: z.string(),
     zone: z.string(),
-    /** Older releases left this column out. */
+    /** Packed column of each request's client. Missing in files of earlier releases. */
     client: z.string().optional(),
     retries: z.string(),
-    /** Older releases left this column out: requests then count as sent when they fell due. */
+    /**
+     * Packed column of send times. Missing in files of earlier releases, whose requests count as
+     * sent on schedule.
+     */
     sentMs: z.string().optional(),
-    /** Older releases left this column out: trouble then counts when it was over. */
+    /**
+     * Packed column of first retry times. Missing in files of earlier releases, whose retries count
+     * at the time of the final answer.
+     */
     sentAgainMs: z.string().optional(),
     transfers: z.string(),
     outcome: z.string(),

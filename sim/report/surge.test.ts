@@ -6,7 +6,7 @@ import { PLAN, type Row, recordOf, steady } from './testing/records.ts';
 const LOAD_MS = 20_000;
 const SMALL = CLIENTS - 1;
 
-/** There are 50 requests a second, and from 8 to 16 s as many more as are given. */
+/** Measures a run of 50 requests per second, with `rows` as a surge from 8 to 16 s. */
 function surge(rows: readonly Row[]) {
   const load = { ...PLAN.load, surge: { perSecond: 100, from: 0.4, to: 0.8 } };
   const plan = { ...PLAN, durationMs: LOAD_MS, load };
@@ -22,7 +22,7 @@ it('a surge that is answered in time is all goodput', () => {
   });
 });
 
-it('shows whether answers become fewer in it', () => {
+it('shows a drop in throughput during the surge', () => {
   const collapsed = steady(1, 10_000, 16_000, 10, 5).map((row) => ({ ...row, done: null }));
   const found = surge([...steady(1, 8_000, 10_000, 2, 5), ...collapsed]);
   // There are 50 a second all the time and 500 more in the first two, so the best five seconds have
@@ -30,7 +30,7 @@ it('shows whether answers become fewer in it', () => {
   expect(found!.goodput).toBeCloseTo((50 + 125) / 250, 2);
 });
 
-it('tells of small clients, once it had to be known how much is too much, and of how long it lingers', () => {
+it('measures small clients after the time to adapt, and the time until latency is normal', () => {
   const small = (fromMs: number, toMs: number, ms: number) =>
     steady(1, fromMs, toMs, 100, ms).map((row) => ({ ...row, client: SMALL }));
   const lingering = steady(1, 16_000, 17_000, 10, 500);
@@ -42,6 +42,6 @@ it('tells of small clients, once it had to be known how much is too much, and of
   expect(found).toMatchObject({ smallP99Ms: 300, calmAfterMs: 1_000 });
 });
 
-it('is nothing where none was planned', () => {
+it('is null if no surge was planned', () => {
   expect(surgeOf(recordOf(steady(1, 0, 4_000, 20, 5)))).toBe(null);
 });

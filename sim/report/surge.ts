@@ -8,33 +8,34 @@ import { msUp, shareDown } from './round.ts';
 
 const SECOND_MS = 1_000;
 /**
- * The peak is that of so many seconds, since answers may come late in one second that were worked
- * for in another.
+ * Number of seconds over which peak throughput is averaged, because work done in one second may be
+ * answered in the next.
  */
 const PEAK_SECONDS = 5;
-/** Servers and clients may learn for so long how much is too much. */
+/** Time at the start of a surge that servers and clients get to adapt their admission control. */
 const LEARNT_MS = 2_000;
-/** At most 1 % of requests may take longer than twice the p99 from before, as for T6. */
+/** A request counts as slow if its latency exceeds this multiple of the p99 before the surge. */
 const SLOW_TIMES = 2;
+/** Fraction of slow requests that always counts as normal. */
 const SLOW_SHARE = 0.01;
 
-/** Clients had this of the servers while these were asked for more than usual. */
+/** How well the servers coped with a temporary overload (surge). */
 export interface SurgeMetrics {
-  /** The mean of answers a second is told in shares of the best five seconds of the run. */
+  /** Mean throughput during the surge, as a fraction of that in the run's best 5 s. */
   readonly goodput: number;
   /**
-   * The p99 is that of clients that asked for no more than usual, after the surge's first two
-   * seconds. Null means that over 1 % of their requests were not served.
+   * The p99 latency of the clients that didn't take part in the surge, from 2 s into it. Null if
+   * over 1 % of their requests were never served.
    */
   readonly smallP99Ms: number | null;
   /**
-   * Answers were as fast as before so long after the surge. Null means that they were not while the
-   * load lasted.
+   * Time from the end of the surge until latency was normal. Null if that didn't happen during the
+   * load.
    */
   readonly calmAfterMs: number | null;
 }
 
-/** Null means that there was no surge. */
+/** Measures a run's temporary overload (surge). Returns null if the plan has none. */
 export function surgeOf(record: RunRecord): SurgeMetrics | null {
   const { requests: log, loadEndedMs, plan } = record;
   const { surge } = plan.load;
@@ -63,7 +64,7 @@ function servedIn(log: RequestLog, fromMs: number, toMs: number): number {
   return served;
 }
 
-/** The peak is that of answers a second. */
+/** Returns the run's highest throughput over any 5 s, in requests per second. */
 function peakOf(log: RequestLog, loadEndedMs: number): number {
   const seconds = new Uint32Array(Math.max(1, Math.floor(loadEndedMs / SECOND_MS)));
   for (let row = 0; row < log.count; row++) {
@@ -76,7 +77,9 @@ function peakOf(log: RequestLog, loadEndedMs: number): number {
   return Math.max(...sums) / PEAK_SECONDS;
 }
 
-/** Latencies of what fell due in that time ascend. */
+/**
+ * Returns the sorted latencies of the non-surging clients' requests scheduled in [fromMs, toMs).
+ */
 function ofSmallClients(log: RequestLog, fromMs: number, toMs: number): Float64Array {
   const latencies: number[] = [];
   for (let row = 0; row < log.count; row++) {

@@ -5,6 +5,7 @@ import { MARK_NAMES, type MarkId } from './marks.ts';
 import type { Report } from './report.ts';
 import { safeText, unboundedText } from './report.ts';
 
+/** Formats a run's verdict, checks, milestones and metrics for the terminal. */
 export function reportText(report: Report): string {
   const { record, metrics, marks, checks, verdict, advice, again } = report;
   const isOnlySafe = verdict === 'pass' && report.isSafetyOnly;

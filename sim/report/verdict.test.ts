@@ -54,7 +54,7 @@ describe('the verdict', () => {
     ]);
   });
 
-  it('fails if leaders never came home, not if they never left', () => {
+  it('fails if leaders never fail back, but not if they never moved', () => {
     const { leaders } = failover();
     expect(failing({ failBackMs: 500 }, { leaders: leaders.slice(0, 4) })).toHaveLength(1);
     expect(failing({ failBackMs: 500 }, { leaders: leaders.slice(0, 2) })).toEqual([]);
@@ -72,7 +72,7 @@ describe('the verdict', () => {
     expect(failing({}, { faults: many })[0]).toMatch(/^[^;]*0; not: (hz1 goes; ){4}5 more$/);
   });
 
-  it('asks of a drawn plan, whose faults may hit what is down already, that one had an effect', () => {
+  it('requires of a random plan only that one fault took effect', () => {
     const what = { kind: 'crash', at: { server: 1 } } as const;
     const drawn = (bits: readonly boolean[]) => {
       const faults = bits.map((bit) => faultSeen({ bit }));

@@ -13,7 +13,10 @@ import { type SurgeMetrics, surgeOf } from './surge.ts';
 
 export const FAULTS_TOOK_EFFECT = 'faults that took effect';
 
-/** All rows of the verdict's table must pass. */
+/**
+ * One row of a run's verdict: a check's name, limit and measured value. A run passes if all rows
+ * do.
+ */
 export interface Check {
   readonly check: string;
   readonly bound: string;
@@ -22,16 +25,18 @@ export interface Check {
 }
 
 /**
- * At least this share of a steady load must have been offered, or the run has not shown what it
- * says.
+ * Minimum fraction of a steady load's planned rate that clients must have offered, or the run
+ * proves nothing.
  */
 const OFFERED_SHARE_MIN = 0.8;
-/** A row names so many faults without an effect. */
+/** Maximum number of faults without an effect that the verdict lists by name. */
 const IDLE_NAMED_MAX = 4;
-/** Answers were on their way when all stopped. */
+/**
+ * Grace period after a total outage starts, in which answers that were in flight may still arrive.
+ */
 const ON_THEIR_WAY_MS = 100;
 
-/** Judges a run by its bounds. */
+/** Checks a run's metrics against each bound that is set. */
 export function checksOfBounds(
   record: RunRecord,
   metrics: Metrics,
@@ -50,7 +55,10 @@ export function checksOfBounds(
   ];
 }
 
-/** Every run must have shown something, and must have been safe. */
+/**
+ * Returns the checks that apply whatever the bounds: the load and faults really happened, and
+ * safety held.
+ */
 export function checksOfAnyRun(record: RunRecord, metrics: Metrics): Check[] {
   return [
     offered(record, metrics),
@@ -82,7 +90,7 @@ function boundChecks(record: RunRecord, metrics: Metrics, marks: Marks, bounds: 
   };
   atLeast('availability', bounds.availability, availability);
   atLeast('answered within 2 s', bounds.answeredWithin2s, answeredWithin2s);
-  // A fault that is meant for good ends with the load, which is no recovery however soon it comes.
+  // A permanent fault is lifted when the load ends. Service that resumes only then is no recovery.
   const isForGood =
     bounds.promoted !== true && record.plan.faults.some(({ forMs }) => forMs === null);
   const isCutShort = isForGood && (marks.T4.atMs ?? 0) > record.loadEndedMs;
@@ -108,7 +116,10 @@ function boundChecks(record: RunRecord, metrics: Metrics, marks: Marks, bounds: 
   return checks;
 }
 
-/** Servers that have too much to do must not make it worse. */
+/**
+ * Checks the bounds on behaviour under overload: leader changes, unknown outcomes, retries and the
+ * surge.
+ */
 function loadChecks(record: RunRecord, bounds: Bounds): Check[] {
   const { requests: log, leaders } = record;
   const { leadersMoved, unknown, timesSent } = bounds;
@@ -183,7 +194,10 @@ function failBack({ T7, T8 }: Marks): [number | null, string] {
   return T7.atMs === null ? [null, T7.why] : [Math.max(0, Math.round(T8.atMs - T7.atMs)), ''];
 }
 
-/** A request that was never answered has waited until the run ended. */
+/**
+ * Checks the highest latency. A request that was never answered counts as waiting until the run
+ * ended.
+ */
 function longestAnswer({ requests: log, endedMs }: RunRecord, boundMs: number): Check {
   let longestMs = 0;
   for (let row = 0; row < log.count; row++) {
@@ -209,8 +223,8 @@ function refusedStarts({ coverage }: RunRecord, bound: number): Check {
 }
 
 /**
- * While all that must stop was down, nothing was booked, and afterwards every unit has served
- * again.
+ * Checks that nothing was booked while all faults were active, and that every unit booked again
+ * afterwards.
  */
 function stopChecks(record: RunRecord): Check[] {
   const { requests: log, plan } = record;
@@ -243,7 +257,7 @@ function stopChecks(record: RunRecord): Check[] {
 
 function offered({ plan }: RunRecord, { offeredPerSecond, requests }: Metrics): Check {
   const steady = plan.load.shape === 'steady' && !isDrawn(plan);
-  // Requests come at random, so a few of them may fall short by four standard deviations.
+  // Arrivals are random, so a small number of them may fall short by 4 standard deviations.
   const chance = 4 / Math.sqrt((plan.load.perSecond * plan.durationMs) / 1_000);
   const share = Math.max(0, Math.min(OFFERED_SHARE_MIN, 1 - chance));
   const least = steady ? Math.floor(plan.load.perSecond * share) : 0;
@@ -256,12 +270,14 @@ function offered({ plan }: RunRecord, { offeredPerSecond, requests }: Metrics): 
 }
 
 /**
- * A drawn plan is short and holds whatever comes, so servers that are down already are hit again.
+ * Whether the plan is randomly generated. Such a plan is short, and may hit servers that are down
+ * already, so not every fault needs to take effect.
  */
 function isDrawn({ drill }: Plan): boolean {
   return drill === 'swarm';
 }
 
+/** Checks that all planned faults took effect, or at least one in a randomly generated plan. */
 function faultsBit({ faults, plan }: RunRecord): Check {
   const idle = faults.filter(({ bit }) => !bit);
   const planned = Math.max(faults.length, plan.faults.length);
@@ -279,7 +295,10 @@ function faultsBit({ faults, plan }: RunRecord): Check {
   };
 }
 
-/** A bound on recovery holds by itself if there was nothing to recover from. */
+/**
+ * Checks that some unit was interrupted, because a bound on recovery time would otherwise hold
+ * trivially.
+ */
 function interrupted({ units }: Metrics): Check {
   const { length } = units.filter(({ rtoMs }) => rtoMs !== 0);
   return {
@@ -303,7 +322,7 @@ function kept({ acknowledged: { lost }, cities }: RunRecord, metrics: Metrics): 
   };
 }
 
-/** Each ledger's debits equal its credits, over all units and in each. */
+/** Checks that debits equal credits for each ledger in each unit. */
 function balanced({ money }: RunRecord): Check {
   const uneven = money.filter(
     (row) => row.debitsPosted !== row.creditsPosted || row.debitsPending !== row.creditsPending,
@@ -321,7 +340,9 @@ function balanced({ money }: RunRecord): Check {
   };
 }
 
-/** Each checker has a row, which says that it was made and found nothing. */
+/**
+ * Returns one row per safety checker. It passes if the checker ran at least once and found nothing.
+ */
 function checkerChecks({ checksMade, findings }: RunRecord): Check[] {
   const names = [...new Set([...Object.keys(checksMade), ...findings.map(({ check }) => check)])];
   return names.sort().map((check) => {

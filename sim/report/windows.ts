@@ -1,23 +1,30 @@
 import type { RequestLog } from '../load/request-log.ts';
 import { servedMs } from './requests.ts';
 
-/** Availability is counted in (unit, window) pairs. */
+/** Length of the time windows in which availability is counted, separately for each unit. */
 export const WINDOW_MS = 100;
 
-/** Each window of the load has pairs that count, and those without a success. */
+/**
+ * Availability counts by 100 ms window: how many units were in use (`counted`), and how many of
+ * those had no success (`failed`).
+ */
 export interface Pairs {
   readonly counted: Uint16Array;
   readonly failed: Uint16Array;
-  /** The failed ones by weight: an average unit has 1, and uneven units weigh by their requests. */
+  /**
+   * Failed units per window, weighted. Each unit weighs 1, except in a cluster with spare units,
+   * where its weight is its number of requests divided by the average.
+   */
   readonly weighted: Float64Array;
 }
 
 /**
- * A pair counts when a request of its unit fell due in its window or waited in it: where nobody
- * asks, nothing is shown. It has failed if none was answered in it. At low rates a request may fall
- * due just before the window ends, be answered at once, and yet leave no success in it: so no pair
- * fails in which all that waited were answered within a window's length of their due time.
- * A spare unit has so few requests that each would decide a window, so its pairs only have a weight.
+ * Counts the units that were in use, and that failed, in each 100 ms window.
+ * - A unit is in use if one of its requests was scheduled, waiting or answered in the window.
+ * - It fails if it answered nothing while a request that took over 100 ms was waiting. Without that
+ *   threshold, a request just before the end of a window could fail it at low rates.
+ * - A spare (nearly empty) unit has so few requests that each would decide a window, so it counts
+ *   only in `weighted`.
  */
 export function pairsOf(
   log: RequestLog,
@@ -29,11 +36,11 @@ export function pairsOf(
   const counted = new Uint16Array(windows);
   const failed = new Uint16Array(windows);
   const weighted = new Float64Array(windows);
-  // Index 0 stands for no unit.
+  // Entry 0 belongs to no unit.
   const rowsEach = byUnit.reduce((sum, rows) => sum + rows.length, 0) / (byUnit.length - 1);
   const asked = new Uint8Array(windows);
   const answered = new Uint8Array(windows);
-  // Requests that wait too long begin and cease to wait in these windows.
+  // Difference array: the change in the number of slow requests waiting, at each window.
   const late = new Int32Array(windows + 1);
   for (const [unit, rows] of byUnit.entries()) {
     const counts = unit < byUnit.length - spareUnits ? 1 : 0;
@@ -65,14 +72,20 @@ export function pairsOf(
   return { counted, failed, weighted };
 }
 
-/** A request waits until its success, or until its client gave up. */
+/**
+ * Returns the last window in which a request waited: that of its success (`served`) or of its
+ * client's giving up, else Infinity.
+ */
 function waitsUntil(log: RequestLog, row: number, served: number): number {
   if (Number.isFinite(served)) return served;
   const gaveUpMs = log.answeredMs[row]!;
   return Number.isNaN(gaveUpMs) ? Number.POSITIVE_INFINITY : Math.floor(gaveUpMs / WINDOW_MS);
 }
 
-/** The windows begin in [fromMs, toMs). */
+/**
+ * Sums per-window values from the window that contains `fromMs` up to, but excluding, the one that
+ * contains `toMs`.
+ */
 export function sumWindows(of: ArrayLike<number>, fromMs: number, toMs: number): number {
   const from = Math.max(0, Math.floor(fromMs / WINDOW_MS));
   const to = Math.min(of.length, Math.floor(toMs / WINDOW_MS));

@@ -8,28 +8,34 @@ import type { Random } from './random.ts';
 import type { Scheduler } from './scheduler.ts';
 
 export const BUCKET_URL = 's3://arbiter/bank';
-/** The bucket is in a third place, this far from all servers. */
+/**
+ * One-way latency from any server to the arbiter's object-store bucket, which is at a third site.
+ */
 const WAY_US = 15_000;
 const TIMEOUT_US = 500_000;
 
-/** The calls of one machine meet these faults. */
+/** The faults that affect one server's calls to the arbiter's object-store bucket. */
 export interface BucketFaults {
+  /** Whether calls never reach the bucket, and time out. */
   readonly isAway: boolean;
-  /** Each way takes up to this much longer. */
+  /** Maximum random extra latency in each direction. */
   readonly slowUs: number;
-  /** This share of answers is lost. */
+  /** Probability that a call's response is lost, although the call takes effect. */
   readonly loss: number;
 }
 
 const SOUND: BucketFaults = { isAway: false, slowUs: 0, loss: 0 };
 
-/** The arbiter's bucket. A call that was slow may take effect after its caller has given up or ended. */
+/**
+ * A simulated object-store bucket for the arbiter, which decides which city may go on alone. A slow
+ * call may take effect after its caller has timed out or died.
+ */
 export class SimBucket {
-  /** The record that was created last. */
+  /** The arbiter record with the highest generation, or null if there is none. */
   newest: ArbiterRecord | null = null;
   readonly records: ArbiterRecord[] = [];
   readonly faults = new Map<ServerId, BucketFaults>();
-  /** So many calls of each machine have met a fault. */
+  /** Number of calls that a fault has affected, by server. */
   readonly met = new Map<ServerId, number>();
   readonly #scheduler: Scheduler;
   readonly #random: Random;
@@ -42,7 +48,7 @@ export class SimBucket {
     this.#created = created;
   }
 
-  /** Gives the bucket as one machine reaches it. */
+  /** Returns a client of the bucket whose calls are subject to that server's faults. */
   from(server: ServerId): Bucket {
     return {
       read: (url, name, done) =>

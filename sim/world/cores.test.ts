@@ -20,7 +20,7 @@ function ends(count: number, tasksUs: readonly number[]): number[] {
   return endsUs;
 }
 
-test('threads that share cores get what there is and no more', () => {
+test('threads that share cores get no more CPU time than there is', () => {
   expect(ends(Number.POSITIVE_INFINITY, [5_000, 7_000, 1_000])).toEqual([5_000, 7_000, 1_000]);
   expect(Math.max(...ends(1, [5_000, 7_000, 1_000]))).toBe(13_000);
   expect(Math.max(...ends(2, [6_000, 6_000, 6_000, 6_000]))).toBe(12_000);
@@ -32,7 +32,7 @@ test('a short task need not wait for the end of a long one', () => {
   expect(short).toBeLessThanOrEqual(3_000);
 });
 
-test('of part of a core threads get that part, in one go', () => {
+test('threads on a fraction of a core use up their quota, and are then throttled', () => {
   expect(ends(0.4, [30_000])).toEqual([30_000]);
   const [all] = ends(0.4, [100_000]);
   expect(all).toBe(220_000);

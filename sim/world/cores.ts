@@ -1,10 +1,10 @@
 import type { Scheduler } from './scheduler.ts';
 
-/** A thread runs for so long while others wait for its core. */
+/** Time slice for which a thread runs before it yields its core to a waiting thread. */
 const SLICE_US = 2_000;
 /**
- * Where there is part of a core threads run until they have had their share of such a period, and
- * then stand until it is over.
+ * Accounting period of a fractional CPU quota, as in Linux cgroups. Threads that have used up the
+ * quota are throttled until the period ends.
  */
 const PERIOD_US = 100_000;
 
@@ -12,25 +12,26 @@ interface Task {
   readonly what: number;
   readonly begin: () => number;
   readonly done: () => void;
-  /** Null means that the thread has not begun. */
+  /** CPU time that the task still needs, or null if it hasn't started. */
   leftUs: number | null;
 }
 
 /**
- * A thread that finds no core free waits for one, and each has it for a slice at a time. Of part of
- * a core threads get as much as a container does.
+ * Simulated CPU cores with round-robin scheduling. A fractional number of cores acts like a
+ * container's CPU quota.
  */
 export class Cores {
   readonly #scheduler: Scheduler;
   readonly #count: number;
   #free: number;
-  /** A period has so much time over all cores, and so much of it is used. */
+  /** CPU time available per 100 ms period over all cores. Infinity for a whole number of cores. */
   readonly #quotaUs: number;
+  /** CPU time used in the current quota period. */
   #usedUs = 0;
   #period = 0;
   readonly #waiting: Task[] = [];
 
-  /** With a `count` of Infinity every thread has a core of its own. */
+  /** `count` may be a fraction. With Infinity, every thread has its own core. */
   constructor(scheduler: Scheduler, count: number) {
     this.#scheduler = scheduler;
     this.#count = count;
@@ -39,8 +40,9 @@ export class Cores {
   }
 
   /**
-   * Once a core is free `begin` is called, never at once, and says how long the core is needed.
-   * Then comes `done`.
+   * Queues a task. `begin` is called once a core is free, never synchronously, and returns the CPU
+   * time needed in µs. `done` is called when that time is spent. `label` identifies the events in
+   * the run hash.
    */
   run(what: number, begin: () => number, done: () => void): void {
     const task = { what, begin, done, leftUs: null };
@@ -74,7 +76,9 @@ export class Cores {
     });
   }
 
-  /** Threads stand for so long until there is more for anybody. */
+  /**
+   * Returns how long threads are throttled until the CPU quota is renewed, or 0 if some is left.
+   */
   #standsUs(): number {
     const { nowUs } = this.#scheduler;
     const period = Math.floor(nowUs / PERIOD_US);

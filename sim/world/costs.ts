@@ -2,7 +2,7 @@ import { z } from 'zod';
 import measured from './costs.json' with { type: 'json' };
 
 const us = z.number().min(0).max(1_000_000);
-/** Quantiles stand at equal shares, from the least to the most. */
+/** Schema of a distribution of times, given as equally spaced quantiles from minimum to maximum. */
 const quantilesUs = z
   .array(us)
   .min(2)
@@ -15,56 +15,58 @@ export const costsSchema = z.strictObject({
     cores: z.int().min(1),
     node: z.string().min(1),
     /**
-     * Others on the machine make all CPU dearer, so its load is told as a minute's average from
-     * before.
+     * The machine's 1-minute load average before the measurement. Other work inflates all CPU
+     * costs.
      */
     loadAverage: z.number().min(0),
     /**
-     * All CPU was multiplied by this: what it costs on the idle machine, in parts of what it cost
-     * on the busy one.
+     * Factor by which all measured CPU times were multiplied, to estimate those of an idle machine.
      */
     scale: z.number().gt(0),
-    /** People may have to know more of these figures. */
+    /** Free-text remark about the measurement. */
     note: z.string().optional(),
   }),
   /**
-   * The logic thread's CPU includes all else that its process spends besides the storage thread:
-   * the collector's threads and those that wait for the disk.
+   * CPU costs of a server's main thread, in µs. They include all other threads of the process
+   * except the storage thread, such as those for garbage collection and disk I/O.
    */
   logic: z.strictObject({
-    /** A turn of the core comes with the round of the event loop around it. */
+    /** Cost of one iteration of the server's core, including the event loop around it. */
     turnUs: us,
-    /** Each unit adds this to a tick. */
+    /** Cost of a timer tick, per unit on the server. */
     tickUnitUs: us,
-    /** A frame costs this when it is sent or received, and so does each KiB of it. */
+    /** Fixed cost of sending or receiving a frame of peer messages. */
     frameUs: us,
+    /** Additional cost of a frame of peer messages, per KiB. */
     frameKibUs: us,
-    /** A client's message costs this with its answer, and each transfer in it more. */
+    /** Fixed cost of a client's request, including its response. */
     requestUs: us,
+    /** Additional cost of a client's request, per transfer. */
     requestTransferUs: us,
-    /**
-     * A unit's leader spends this on each part of an entry, as it was asked for, and on each
-     * transfer.
-     */
+    /** A leader's cost per sub-batch (one request's share) of a log entry. */
     leaderPartUs: us,
+    /** A leader's cost per transfer in a log entry. */
     leaderTransferUs: us,
     followerTransferUs: us,
-    /** Leaders and followers spend this on an entry. */
+    /** Fixed cost of a log entry, on the leader and on each follower. */
     entryUs: us,
     flushUs: us,
   }),
-  /** The thread that writes the books spends this on a commit, and on each KiB of rows in it. */
+  /** CPU costs of the thread that writes to SQLite: per commit, and per KiB of rows. */
   storage: z.strictObject({ commitUs: us, rowKibUs: us }),
-  /** A client's process spends this on a request with its answer, and on each transfer in it. */
+  /** CPU costs of a client process: per request with its response, and per transfer. */
   client: z.strictObject({ requestUs: us, transferUs: us }),
-  /** The disk takes these times, as quantiles, while nothing else uses it. */
+  /**
+   * Latencies of an otherwise idle disk: quantiles for writes and syncs, and extra time per KiB
+   * written.
+   */
   disk: z.strictObject({ writeUs: quantilesUs, writeKibUs: us, syncUs: quantilesUs }),
 });
 
 /**
- * The model is told here alone what things cost on a server. `evenkeel bench calibrate` measures it
- * and writes costs.json. A round of a server's event loop costs the sum over what it took in and
- * what it said.
+ * The simulator's cost model: CPU and disk times per operation. An iteration of a server's event
+ * loop takes the sum of the costs of its inputs and outputs. `evenkeel bench calibrate` measures
+ * the costs and writes costs.json.
  */
 export type Costs = z.infer<typeof costsSchema>;
 

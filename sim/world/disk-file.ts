@@ -4,10 +4,14 @@ import { SparseBytes } from './sparse-bytes.ts';
 export const SECTOR_BYTES = 512;
 
 /**
- * What a power cut leaves open: whether a new file's name was kept, or a file being removed is
- * gone; how long the file is; which version of a sector is there; whether that one was only partly
- * written, how, and from where on. And what the end of a process does: whether an operation had
- * begun, was done, or how many of its bytes.
+ * The random decisions that a simulated crash makes.
+ *
+ * After a power cut:
+ * - `name`: whether a new file exists; `removal`: whether a file that was being removed is gone;
+ * - `size`: how long the file is; `sector`: which version of a sector survives;
+ * - `torn`, `tornHow`, `tornAt`: whether that sector is partly written, how, and from which byte.
+ *
+ * After a process dies: whether a queued operation had `begun`, was `done`, or which `part` of it.
  */
 export type Unsure =
   | 'name'
@@ -22,22 +26,27 @@ export type Unsure =
   | 'part';
 
 /**
- * The choice is one of 0 .. options - 1. 0 is what surely was durable, or not torn, and the last is
- * what the process saw.
+ * Makes one random decision of a simulated crash, as a number from 0 to `options - 1`. 0 means the
+ * durable state (or not torn), and the last option what the process had written.
  */
 export type Choose = (options: number, what: Unsure) => number;
 
-/** No sync has covered the write that came after this state. */
+/**
+ * An undo record: the state before a write that no sync has covered. `write` is its sequence
+ * number.
+ */
 interface Before<T> {
   readonly write: number;
   readonly was: T;
 }
 
-/** A range has the sectors that a write touched, as they were before it. */
+/** An undo record of the sectors that an unsynced write touched. */
 interface Range extends Before<Uint8Array> {
   readonly firstSector: number;
   readonly endSector: number;
-  /** The bytes begin with the first sector. Behind their end there were zeros. */
+  /**
+   * The earlier content, from `firstSector` on. If it is shorter than the range, zeros followed.
+   */
   readonly was: Uint8Array;
 }
 
@@ -45,31 +54,40 @@ const OLDER_PAGES_MAX = 4;
 const ZEROS = new Uint8Array(SECTOR_BYTES);
 
 /**
- * A failed sync has covered the write: the system takes its pages for clean, so no later sync
- * brings them to disk.
+ * The sequence number of a write whose sync has failed. As on Linux, its pages then count as clean,
+ * so no later sync makes them durable.
  */
 const GIVEN_UP = Number.POSITIVE_INFINITY;
 
-/** A file is what a process sees, and all that a power cut may make of it. */
+/**
+ * A simulated file: the bytes that a process sees, and an undo log of the unsynced writes, from
+ * which a power cut picks what survives.
+ */
 export class SimFile {
   readonly #bytes: SparseBytes;
   #size = 0;
   #nameDurable = false;
-  /** The file was to be removed, and the process ended before that was done. */
+  /**
+   * Whether the process ended while it was removing the file, so that a power cut may or may not
+   * leave it.
+   */
   maybeRemoved = false;
   /**
-   * The oldest range comes first. A sector that is in none is durable as it is. Ranges that were
-   * given up have one sector each.
+   * Undo records of the unsynced writes, oldest first. A sector in none of them is durable. Records
+   * left by a failed sync cover one sector each.
    */
   #ranges: readonly Range[] = [];
   #sizes: readonly Before<number>[] = [];
-  /** These sectors can't be read until they are written again. */
+  /** Sectors whose reads fail until they are rewritten. */
   readonly #unreadable = new Set<number>();
-  /** These sectors hold something else than was written last. */
+  /** Sectors whose content differs from what was last written to them. */
   readonly #damaged = new Set<number>();
-  /** Writes up to this one were said to be durable, and are not. */
+  /** Sequence number of the last write that a lying sync reported as durable, or 0. */
   #liedAbout = 0;
-  /** What the latest writes have replaced, by the offset at which they began. */
+  /**
+   * The contents that recent writes replaced, by the write's offset. They are used to inject stale
+   * pages.
+   */
   readonly #older = new Map<number, readonly Uint8Array[]>();
 
   constructor(from?: SimFile) {
@@ -90,7 +108,9 @@ export class SimFile {
     return this.#size;
   }
 
-  /** Null means that a sector of the range is unreadable. */
+  /**
+   * Returns the bytes in the range, up to the end of the file, or null if a sector is unreadable.
+   */
   read(offset: number, length: number): Uint8Array | null {
     const from = Math.min(offset, this.#size);
     const to = Math.min(offset + length, this.#size);
@@ -100,7 +120,10 @@ export class SimFile {
     return this.#bytes.read(from, to);
   }
 
-  /** The first `bytes` of the chunks are written, or zeros where the chunks end before. */
+  /**
+   * Writes the first `bytes` bytes of `chunks` at `offset`, not yet durably. `write` is the write's
+   * sequence number.
+   */
   write(write: number, offset: number, chunks: readonly Uint8Array[], bytes: number): void {
     const sizeBefore = this.#size;
     this.extend(write, offset + bytes);
@@ -114,7 +137,7 @@ export class SimFile {
     }
   }
 
-  /** The file grows with zeros. */
+  /** Grows the file to `size` with zeros, as part of the write with the sequence number `write`. */
   extend(write: number, size: number): void {
     if (size <= this.#size) return;
     this.#sizes = [...this.#sizes, { write, was: this.#size }];
@@ -122,8 +145,8 @@ export class SimFile {
   }
 
   /**
-   * Most writes are synced before anybody asks for what was there, so a write makes one copy of
-   * what is not new.
+   * Adds the undo record for a write. Most writes are synced before it is needed, so it is one
+   * cheap copy of only the sectors that had content.
    */
   #remember(write: number, offset: number, bytes: number, sizeBefore: number): void {
     if (bytes === 0) return;
@@ -144,7 +167,10 @@ export class SimFile {
     }
   }
 
-  /** Makes the sectors hold something else than was written. */
+  /**
+   * Marks the sectors in a range as corrupt, so that reads of them are counted. It changes no
+   * bytes.
+   */
   damage(offset: number, bytes: number): void {
     const end = offset + bytes;
     for (let sector = Math.floor(offset / SECTOR_BYTES); sector * SECTOR_BYTES < end; sector++) {
@@ -152,7 +178,7 @@ export class SimFile {
     }
   }
 
-  /** Counts the damaged sectors that a read meets. */
+  /** Returns the number of corrupt sectors in a range. */
   damagedIn(offset: number, length: number): number {
     if (this.#damaged.size === 0) return 0;
     let count = 0;
@@ -163,20 +189,23 @@ export class SimFile {
     return count;
   }
 
-  /** A sync was said to be done, and was not. */
+  /**
+   * Records a sync that reported success for the writes up to number `covers`, but made nothing
+   * durable.
+   */
   lie(covers: number): void {
     this.#liedAbout = Math.max(this.#liedAbout, covers);
   }
 
-  /** A power cut may take what a sync had covered. */
+  /** Whether a power cut could lose writes that a sync has reported as durable. */
   get isLiedAbout(): boolean {
     const isLost = ({ write }: { write: number }) => write <= this.#liedAbout;
     return this.#sizes.some(isLost) || this.#ranges.some(isLost);
   }
 
   /**
-   * All writes up to `covers` are durable now, and so is what earlier failed syncs had given up
-   * below them.
+   * Makes the writes up to number `covers` durable. A sector left unsynced by a failed sync becomes
+   * durable only if one of those writes has rewritten it.
    */
   sync(covers: number): void {
     const ranges = this.#ranges;
@@ -190,7 +219,10 @@ export class SimFile {
     this.#nameDurable = true;
   }
 
-  /** The size and the name are only late, since the next sync does cover them. */
+  /**
+   * Fails a sync of the writes up to number `covers`: no later sync makes their data durable. The
+   * file's size and name are only delayed, because the next sync covers them.
+   */
   failSync(covers: number): void {
     this.#ranges = this.#ranges.flatMap((range) =>
       range.write <= covers ? givenUp(range) : [range],
@@ -213,12 +245,18 @@ export class SimFile {
     });
   }
 
-  /** A page that was written only once held zeros before. */
+  /**
+   * Returns up to 4 earlier contents at `offset`, for injecting a stale page. Returns zeros if
+   * there are none.
+   */
   olderPages(offset: number): readonly Uint8Array[] {
     return this.#older.get(offset) ?? [ZEROS];
   }
 
-  /** Zeros follow the bytes. Like any write, a power cut may undo this where a sync is pending. */
+  /**
+   * Corrupts a page by overwriting it with `bytes`, padded with zeros. A power cut may undo this in
+   * sectors that have unsynced writes.
+   */
   replacePage(offset: number, bytes: Uint8Array): void {
     const page = new Uint8Array(Math.min(BLOCK_BYTES, this.#size - offset));
     page.set(bytes.subarray(0, page.length));
@@ -240,8 +278,8 @@ export class SimFile {
   }
 
   /**
-   * Counts the different files that a power cut could make of this one, with whole sectors. No file
-   * is one of them.
+   * Returns the number of distinct states in which a power cut could leave this file, ignoring torn
+   * sectors. A missing file counts as one state.
    */
   outcomes(): number {
     let count = this.#nameDurable && !this.maybeRemoved ? 0 : 1;
@@ -257,7 +295,10 @@ export class SimFile {
     return count;
   }
 
-  /** False means that the power cut leaves no file. */
+  /**
+   * Applies a power cut, in which `choose` decides what survives. Returns false if the file is
+   * gone.
+   */
   cutPower(choose: Choose): boolean {
     if (!this.#nameDurable && choose(2, 'name') === 0) return false;
     if (this.maybeRemoved && choose(2, 'removal') === 1) return false;
@@ -265,7 +306,7 @@ export class SimFile {
     this.#nameDurable = true;
     const sizes = this.#sizeVersions();
     const size = sizes.length > 1 ? sizes[choose(sizes.length, 'size')]! : this.#size;
-    // All that is asked of a sector rests on that sector alone.
+    // The decisions for each sector depend on that sector alone.
     for (const sector of this.#unsureSectors()) {
       if (sector * SECTOR_BYTES < size) this.#cutSector(sector, choose);
     }
@@ -281,8 +322,7 @@ export class SimFile {
     const versions = this.#versions(sector);
     const last = versions.length - 1;
     const chosen = choose(last + 1, 'sector');
-    // Bytes that are written again unchanged are at risk too, for a sector torn by the power may
-    // hold neither.
+    // Even bytes that were rewritten unchanged are at risk, because a torn sector may hold garbage.
     const torn = (chosen > 0 || last === 0) && choose(2, 'torn') === 1;
     if (chosen === last && !torn) return;
     const kept = versions[chosen]!;
@@ -290,19 +330,19 @@ export class SimFile {
     this.#bytes.write(sector * SECTOR_BYTES, left);
   }
 
-  /** The fork is the same file, for another future. */
+  /** Returns an independent copy of the file, including its unsynced writes. */
   fork(): SimFile {
     return new SimFile(this);
   }
 
-  /** After a power cut the sector may hold any of these, oldest first, without repeats. */
+  /** Returns the distinct contents that a sector may have after a power cut, oldest first. */
   #versions(sector: number): Uint8Array[] {
     const versions: Uint8Array[] = [];
     const before = this.#ranges.filter((range) => holds(range, sector));
     const now = this.#bytes.read(sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES);
     for (const bytes of [...before.map((range) => sectorOf(range, sector)), now]) {
       const known = versions.findIndex((other) => equal(other, bytes));
-      // What the process saw comes last, but what was durable stays first.
+      // The current content comes last, but the durable content stays first.
       if (known > 0) versions.splice(known, 1);
       if (known !== 0) versions.push(bytes);
     }
@@ -313,7 +353,7 @@ export class SimFile {
     return [...new Set([...this.#sizes.map(({ was }) => was), this.#size])];
   }
 
-  /** Sectors ascend. */
+  /** Returns the numbers of the sectors with unsynced writes, in ascending order. */
   #unsureSectors(): number[] {
     const sectors = new Set<number>();
     for (const { firstSector, endSector } of this.#ranges) {
@@ -341,7 +381,10 @@ function givenUp(range: Range): Range[] {
   return ranges;
 }
 
-/** The power went while `to` was written over `from`. */
+/**
+ * Returns a sector torn while `to` was overwriting `from`: a prefix or a suffix is new, or all is
+ * garbage.
+ */
 function tear(from: Uint8Array, to: Uint8Array, choose: Choose): Uint8Array {
   const torn = from.slice();
   const at = choose(SECTOR_BYTES, 'tornAt');

@@ -122,7 +122,7 @@ describe('SimDisk', () => {
     }
   });
 
-  it('loses the size that was not synced, and what lies behind the durable one with it', () => {
+  it('loses an unsynced size, and with it the bytes beyond the durable size', () => {
     const sizes = new Set<number>();
     for (let seed = 1; seed <= 50; seed++) {
       const { disk, run } = setUp();
@@ -138,7 +138,7 @@ describe('SimDisk', () => {
     expect(sizes).toEqual(new Set([512, 1536]));
   });
 
-  it('removes a file durably, and while it is being removed may have done so', () => {
+  it('removes a file durably, and may or may not have if the power fails meanwhile', () => {
     const lists = new Set<string>();
     for (let seed = 1; seed <= 50; seed++) {
       const { disk, run } = setUp();
@@ -191,7 +191,7 @@ describe('SimDisk', () => {
     expect(kindOf(disk.read('a', 0, 1024))).toBe('3');
   });
 
-  it('can spare a lost write if the power goes before anything is synced behind it', () => {
+  it('can redo a lost write if the power fails before a later sync', () => {
     for (const later of [0, 1]) {
       const { disk, run } = setUp();
       writeSynced(disk, run, 1024, 1);
@@ -224,7 +224,7 @@ describe('SimDisk', () => {
     expect(kindOf(disk.read('a', 0, 512))).toBe('1');
   });
 
-  it('writes what fits when it is full, fails, and still takes what needs no room', () => {
+  it('writes what fits when it is full, fails, and still accepts writes that need no space', () => {
     const { disk, run } = setUp();
     const errors: (Error | null)[] = [];
     disk.capacityBytes = 1000;
@@ -251,7 +251,7 @@ describe('SimDisk', () => {
     expect(kindOf(disk.read('a', 600, 400))).toBe('0');
   });
 
-  it('completes nothing while it stands still', () => {
+  it('completes nothing while it is stalled', () => {
     const { disk, run } = setUp();
     const done: number[] = [];
     disk.write('a', 0, [filled(1, 1)], () => done.push(1));
@@ -264,7 +264,7 @@ describe('SimDisk', () => {
     expect(done).toEqual([1, 2]);
   });
 
-  it('completes nothing of a process that died while it stood still', () => {
+  it('completes nothing of a process that died during a stall', () => {
     const { disk, run } = setUp();
     const done: string[] = [];
     disk.stall();
@@ -277,7 +277,7 @@ describe('SimDisk', () => {
     expect(done).toEqual(['new']);
   });
 
-  it('leaves a fork alone', () => {
+  it('does not affect a fork', () => {
     const { disk, run } = setUp();
     writeSynced(disk, run, 600, 1);
     const fork = disk.fork(() => {});
@@ -309,7 +309,7 @@ describe('outcomesOf', () => {
     expect(found).toContain('a:3,2 b:7,0');
   });
 
-  it('gives so many of them, and each with one odd or torn sector', () => {
+  it('samples the requested number, and each state with one differing or torn sector', () => {
     const { disk, run } = setUp();
     writeSynced(disk, run, 512 * 20, 1);
     disk.write('a', 0, [filled(512 * 20, 2)], () => {});

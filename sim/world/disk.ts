@@ -2,37 +2,33 @@ import type { Disk, DiskDone, DiskWrite } from '../../server/core/disk.ts';
 import { DiskError } from '../../server/core/disk.ts';
 import { type Choose, SimFile } from './disk-file.ts';
 
-/** The world completes an operation later, by calling `complete` once. */
+/** Decides how long a simulated disk operation takes. It must call `complete` once, later. */
 export type ScheduleDisk = (
   kind: 'write' | 'sync' | 'remove',
   bytes: number,
   complete: () => void,
 ) => void;
 
-/** Counts tell what a disk has done wrong so far. */
+/** Counters of a simulated disk's misbehaviour. They show whether an injected fault took effect. */
 export interface DiskCounts {
-  /** The disk stood still under so many operations. */
+  /** Number of operations that a stall has held up. */
   stalled: number;
-  /**
-   * Counts writes that were refused for want of room, and how often somebody asked for the room
-   * while it was bounded.
-   */
+  /** Number of writes that failed because the disk was full. */
   refused: number;
+  /** Number of queries for free space while the capacity was limited. */
   roomAsked: number;
   failedSyncs: number;
-  /**
-   * Counts syncs that succeeded and made nothing durable, and files with such bytes when the power
-   * went.
-   */
+  /** Number of syncs that reported success without making anything durable. */
   lies: number;
+  /** Number of files that had falsely synced writes at a power cut. */
   liesMet: number;
-  /** Counts writes that were acknowledged and never happened, or happened elsewhere. */
+  /** Number of writes that were acknowledged, but were lost or misdirected. */
   astray: number;
-  /** Counts reads of sectors that hold something else than was written last. */
+  /** Number of corrupt sectors that reads have touched. */
   damagedReads: number;
 }
 
-/** Numbers are uniform u32. */
+/** Returns a uniformly distributed 32-bit unsigned integer. */
 export type Random = () => number;
 
 interface Operation {
@@ -41,36 +37,45 @@ interface Operation {
   readonly offset: number;
   readonly chunks: readonly Uint8Array[];
   readonly bytes: number;
-  /** A sync covers the writes that were completed before it was called. */
+  /**
+   * For a sync: the sequence number of the last write that had completed when it was called. Else
+   * 0.
+   */
   readonly covers: number;
   readonly done: DiskDone;
 }
 
-/** The write never happened, but may be made good. */
+/**
+ * A lost or misdirected write that the log couldn't detect yet. It is performed after all if the
+ * process ends in that state.
+ */
 interface Unnoticed {
   readonly operation: Operation;
   readonly write: number;
   /**
-   * This many syncs have covered the write since. The second is that of a later flush, by which it
-   * shows.
+   * Number of syncs that have covered the write. The second belongs to a later flush, which makes
+   * the loss detectable.
    */
   syncs: number;
 }
 
 /**
- * The disk is in memory, and forgets, lies and rots like a real one, on demand. It outlives the
- * process that uses it: after `crash` or `kill` no completion of the old process comes any more.
- * Whoever completes operations decides how long they take.
+ * An in-memory disk with fault injection: power cuts, torn, lost and misdirected writes, failed or
+ * lying syncs, bit flips, stalls and lack of space. It outlives the process that uses it, whose
+ * operations never complete after `crash` or `kill`. The `schedule` callback decides how long
+ * operations take.
  */
 export class SimDisk implements Disk {
   readonly #schedule: ScheduleDisk;
   readonly #files = new Map<string, SimFile>();
   #queue: Operation[] = [];
-  /** The last completed write has this number. */
+  /** Sequence number of the last completed write. */
   #writes = 0;
-  /** This many operations were completed. */
+  /** Number of completed operations. */
   #steps = 0;
-  /** Operations of earlier processes never complete. */
+  /**
+   * Generation of the process that uses the disk. Operations of earlier generations never complete.
+   */
   #process = 0;
   #failSyncs = 0;
   #failWrites = 0;
@@ -80,7 +85,7 @@ export class SimDisk implements Disk {
   #sparesLast = false;
   #unnoticed: Unnoticed | null = null;
   #stalled = false;
-  /** Completions that came due while the disk stood still wait here. */
+  /** The completion that is held up while the disk is stalled, or null. */
   #due: (() => void) | null = null;
   readonly counts: DiskCounts = {
     stalled: 0,
@@ -92,9 +97,9 @@ export class SimDisk implements Disk {
     astray: 0,
     damagedReads: 0,
   };
-  /** Syncs of a lying disk succeed and make nothing durable. */
+  /** If true, syncs succeed without making anything durable. */
   lies = false;
-  /** Writes that would make all files together larger fail. */
+  /** Limit on the total size of all files. A write beyond it fails with ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY;
 
   constructor(schedule: ScheduleDisk) {
@@ -105,12 +110,12 @@ export class SimDisk implements Disk {
     return [...this.#files.keys()].sort();
   }
 
-  /** Somebody removes all files while no process runs. */
+  /** Deletes all files. No process may be running. */
   removeAll(): void {
     this.#files.clear();
   }
 
-  /** Somebody puts all files back as `older` has them, while no process runs. */
+  /** Replaces all files by copies of those on `older`. No process may be running. */
   putBack(older: SimDisk): void {
     this.#files.clear();
     for (const [name, file] of older.#files) this.#files.set(name, file.fork());
@@ -120,7 +125,10 @@ export class SimDisk implements Disk {
     return this.#files.get(name)?.size ?? 0;
   }
 
-  /** The bytes are read without any fault, for those who look for a place to damage. */
+  /**
+   * Returns a file's whole content without counting as a read, for choosing where to inject damage.
+   * It is empty if the file is missing or has an unreadable sector.
+   */
   peek(name: string): Uint8Array {
     return this.#files.get(name)?.read(0, Number.POSITIVE_INFINITY) ?? new Uint8Array(0);
   }
@@ -165,29 +173,29 @@ export class SimDisk implements Disk {
     return this.#steps;
   }
 
-  /** An idle disk has nothing under way. */
+  /** The kind of the operation in progress, or `idle`. */
   get doing(): Operation['kind'] | 'idle' {
     return this.#queue[0]?.kind ?? 'idle';
   }
 
   /**
-   * The next `count` syncs fail. Reads still show what they covered, but no later sync makes it
-   * durable, as on Linux.
+   * Makes the next `count` syncs fail. As on Linux, the data that they covered stays readable, but
+   * no later sync makes it durable.
    */
   failSyncs(count: number): void {
     this.#failSyncs = count;
   }
 
-  /** The next `count` writes fail, each after so many of its bytes. */
+  /** Makes the next `count` writes fail, each after writing its first `keptBytes` bytes. */
   failWrites(count: number, keptBytes = 0): void {
     this.#failWrites = count;
     this.#keptOfFailed = keptBytes;
   }
 
   /**
-   * The next write is acknowledged and never happens, though the file grows. With `sparesLast` it
-   * did happen if the process ends before anything was flushed behind it, for no log could tell its
-   * last flush from a torn one.
+   * Makes the disk acknowledge the next write but drop it, though the file grows. With
+   * `sparesLast`, the write happens after all if the process ends before a later flush, because no
+   * log can distinguish a lost last flush from a torn one.
    */
   loseNextWrite(sparesLast = false): void {
     this.#lost = true;
@@ -195,15 +203,15 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * The next write goes to another place, and nothing to its own, though the file grows.
-   * `sparesLast` means the same as for a lost write.
+   * Sends the next write to `offset` of file `name` instead of its target, though the target file
+   * grows. With `sparesLast`, it also reaches its target if the process ends before a later flush.
    */
   misdirectNextWrite(name: string, offset: number, sparesLast = false): void {
     this.#misdirected = { name, offset };
     this.#sparesLast = sparesLast;
   }
 
-  /** Nothing completes until `resume`. */
+  /** Stalls the disk: no operation completes until `resume`. */
   stall(): void {
     this.#stalled = true;
   }
@@ -219,27 +227,27 @@ export class SimDisk implements Disk {
     due?.();
   }
 
-  /** One bit rots, durably and unnoticed. */
+  /** Flips one bit, durably and silently. */
   flipBit(name: string, offset: number, bit: number): void {
     this.fileAt(name, offset).flipBit(offset, bit);
   }
 
-  /** The sector of that byte can't be read until it is written again. */
+  /** Makes reads of the sector at `offset` fail until it is rewritten. */
   makeUnreadable(name: string, offset: number): void {
     this.fileAt(name, offset).makeUnreadable(offset);
   }
 
   /**
-   * The process dies and the machine lives on, so writes that completed are readable, but not
-   * durable yet.
+   * Simulates the death of the process while the machine keeps running. Completed writes stay
+   * readable, but those not synced are still not durable.
    */
   kill(random: Random): void {
     this.killProcess((options) => random() % options);
   }
 
   /**
-   * Any part of what was under way may have been done, in order. The last options of `choose` stand
-   * for all of it.
+   * Simulates the death of the process, with `choose` deciding which prefix of the queued
+   * operations was performed. Always choosing the last option performs all of them.
    */
   killProcess(choose: Choose): void {
     for (const operation of this.#endProcess()) {
@@ -252,12 +260,15 @@ export class SimDisk implements Disk {
     }
   }
 
-  /** Every sector, size and name that no sync covered is kept, lost or torn when the power goes. */
+  /**
+   * Simulates a power cut: every unsynced sector, file size and file name is randomly kept, lost or
+   * torn.
+   */
   crash(random: Random): void {
     this.cutPower((options) => random() % options);
   }
 
-  /** The power goes, and `choose` decides what is left. */
+  /** Simulates a power cut, in which `choose` decides what survives of the unsynced state. */
   cutPower(choose: Choose): void {
     this.abandon();
     for (const name of this.list()) {
@@ -267,8 +278,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Counts the different disks that `cutPower` could leave if nothing is under way. Torn sectors
-   * are not counted.
+   * Returns the number of distinct states that `cutPower` could leave on an idle disk, ignoring
+   * torn sectors.
    */
   outcomes(): number {
     let product = 1;
@@ -277,8 +288,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * The fork is the same disk at this moment, for another future. What is under way there never
-   * completes.
+   * Returns an independent copy of the disk's current state. Operations that are queued now never
+   * complete on the copy.
    */
   fork(schedule: ScheduleDisk): SimDisk {
     const disk = new SimDisk(schedule);
@@ -289,8 +300,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * The process is gone. Any part of what it had under way may have been done, so all of it is like
-   * an unsynced write.
+   * Ends the process, and turns its queued writes and removals into unsynced changes, because any
+   * part of them may have been performed.
    */
   abandon(): void {
     for (const operation of this.#endProcess()) {
@@ -314,7 +325,7 @@ export class SimDisk implements Disk {
     if (this.#queue.length === 1) this.#start();
   }
 
-  /** The device does one operation after the other. */
+  /** Starts the first queued operation. The disk performs one at a time. */
   #start(): void {
     const operation = this.#queue[0];
     if (operation === undefined) return;
@@ -368,7 +379,7 @@ export class SimDisk implements Disk {
     return Math.max(0, free);
   }
 
-  /** The file may become so large. */
+  /** Returns the size to which the file may grow within the disk's capacity. */
   #room(name: string): number {
     if (this.capacityBytes === Number.POSITIVE_INFINITY) return this.capacityBytes;
     let left = this.capacityBytes;
@@ -390,14 +401,17 @@ export class SimDisk implements Disk {
     }
     this.#file(name).damage(offset, bytes);
     if (this.#sparesLast) {
-      // The buffers are used again once the write is done.
+      // Copy the buffers, because the caller reuses them once the write completes.
       const chunks = operation.chunks.map((chunk) => chunk.slice());
       this.#unnoticed = { operation: { ...operation, chunks }, write: this.#writes, syncs: 0 };
     }
     this.#sparesLast = false;
   }
 
-  /** The write that was lost last did happen, as durably as it was said to be. */
+  /**
+   * Performs the lost write that is still undetectable, if there is one, and syncs it if a sync has
+   * covered it.
+   */
   #makeGood(): void {
     if (this.#unnoticed === null) return;
     const { operation, write, syncs } = this.#unnoticed;
@@ -440,7 +454,7 @@ export class SimDisk implements Disk {
     if (last.syncs === 2) this.#unnoticed = null;
   }
 
-  /** Gives the file that has this byte, to be damaged. */
+  /** Returns a file for injecting damage at `offset`. Throws if it has no such byte. */
   fileAt(name: string, offset: number): SimFile {
     const file = this.#files.get(name);
     if (file === undefined || offset >= file.size) throw new Error(`no byte ${offset} in ${name}`);

@@ -2,24 +2,27 @@ import type { Cores } from './cores.ts';
 
 export interface EventLoopOptions<Input> {
   readonly cores: Cores;
-  /** The run's hash takes this number. */
+  /** Label of this thread's events in the run hash, which fingerprints a simulation. */
   readonly what: number;
-  /** A round takes so many inputs at once. */
+  /** Maximum number of inputs that one round of the loop handles. */
   readonly atOnceMax: number;
-  /** The result tells how long the inputs take, us. */
+  /** Handles a batch of inputs, and returns the CPU time that they cost, in µs. */
   round(inputs: readonly Input[]): number;
-  /** What was said in the round may leave once its time is over. */
+  /** Called when a round's CPU time has elapsed, so that its outputs may be released. */
   roundEnded(): void;
 }
 
 /**
- * A thread is busy while it works, and what comes in meanwhile is then taken together. So the more
- * there is to do the more is done at once.
+ * A simulated thread's event loop. It is busy for the CPU time of each round, and handles the
+ * inputs that arrive meanwhile together in the next one. Batches thus grow with the load.
  */
 export class EventLoop<Input> {
   readonly #options: EventLoopOptions<Input>;
   #inputs: Input[] = [];
-  /** A round that has ended while the process stands still is `ended`. */
+  /**
+   * State of the thread. `asked` is waiting for a core. `ended` has finished a round while paused,
+   * and hasn't released its outputs yet.
+   */
   #state: 'idle' | 'asked' | 'busy' | 'ended' = 'idle';
   #held = false;
   #stopped = false;
@@ -37,7 +40,7 @@ export class EventLoop<Input> {
     this.#ask();
   }
 
-  /** The process stands still until `release`. */
+  /** Pauses the thread until `release`. */
   hold(): void {
     this.#held = true;
   }
@@ -48,7 +51,7 @@ export class EventLoop<Input> {
     else this.#ask();
   }
 
-  /** The process is gone. */
+  /** Stops the thread for good, and drops its queued inputs. */
   stop(): void {
     this.#stopped = true;
     this.#inputs = [];

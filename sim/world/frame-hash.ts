@@ -2,7 +2,10 @@ import type { Message } from '../../consensus/types.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
 import { hashOf, mix, mixWide } from './run-hash.ts';
 
-/** The hash takes enough of a frame that servers which differ say something that differs. */
+/**
+ * Mixes a frame of peer messages into `hash`. It covers only the key fields, which is enough to
+ * expose two runs that diverge.
+ */
 export function hashFrame(hash: number, frame: readonly PeerMessage[]): number {
   for (const message of frame) {
     hash = hashMessage(mix(hash, TYPES[message.type]), message);

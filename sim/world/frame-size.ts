@@ -1,12 +1,12 @@
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
 
-/** A message takes this without its entries or body. */
+/** Estimated wire size of a peer message without its entries or body. */
 const HEAD_BYTES = 40;
 const ENTRY_HEAD_BYTES = 16;
-/** Each number in an envelope's lists takes this. */
+/** Estimated wire size of each number in a coalesced heartbeat's lists of beats and acks. */
 const NUMBER_BYTES = 4;
 
-/** The frame takes about this on the wire. */
+/** Returns the approximate wire size of a frame of peer messages. */
 export function frameBytes(frame: readonly PeerMessage[]): number {
   let bytes = 0;
   for (const message of frame) bytes += HEAD_BYTES + bodyBytes(message);

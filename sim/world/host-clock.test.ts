@@ -3,7 +3,7 @@ import { HostClock } from './host-clock.ts';
 import { Random } from './random.ts';
 import { Scheduler } from './scheduler.ts';
 
-it('a clock that has drifted is set right, but its monotonic time keeps what it has counted', () => {
+it('the wall clock is corrected after a drift, but the monotonic clock keeps its error', () => {
   const scheduler = new Scheduler(new Random(1, 'order'));
   const clock = new HostClock(scheduler);
   scheduler.run(1_000_000);

@@ -1,9 +1,9 @@
 import type { Scheduler } from './scheduler.ts';
 
 /**
- * A machine's clocks go at the rate of its quartz, us since the world began. The monotonic one
- * keeps what it has counted, and the wall clock is set right when a drift is over, as by NTP.
- * Skipped idle time is unknown to the monotonic one.
+ * A simulated machine's clocks, in µs since the simulation began, with optional drift. When a drift
+ * ends, the wall clock is corrected as by NTP, and the monotonic clock keeps its error. The
+ * monotonic clock doesn't count idle time that the simulator skips.
  */
 export class HostClock {
   readonly #scheduler: Scheduler;
@@ -29,17 +29,20 @@ export class HostClock {
     return this.#wallUs + (this.#scheduler.nowUs - this.#sinceUs) * this.#rate;
   }
 
-  /** The machine counts so many microseconds in one of the world's. */
+  /** Microseconds that this machine counts per true microsecond. */
   get #rate(): number {
     return 1 + this.#driftPpm / 1_000_000;
   }
 
-  /** This much of the machine's own time takes this long. */
+  /** Converts a duration on this machine's drifting clock to true simulated time. */
   realUs(us: number): number {
     return us / this.#rate;
   }
 
-  /** The clocks go faster by so many parts in a million from now on. */
+  /**
+   * Makes the clocks run fast by `ppm` parts per million from now on. 0 also corrects the wall
+   * clock.
+   */
   drift(ppm: number): void {
     this.#monotonicUs = this.monotonicUs;
     this.#wallUs = ppm === 0 ? this.#scheduler.nowUs : this.wallUs;

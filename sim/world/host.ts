@@ -27,78 +27,95 @@ import { StreamReader } from './stream-reader.ts';
 import { Threads } from './threads.ts';
 import type { LedEntries, Work } from './work.ts';
 
-/** Operations take these times while no costs are modelled. */
+/** Duration of a disk write if the simulation has no cost model. */
 const WRITE_US = 30;
+/** Duration of a disk sync if the simulation has no cost model. */
 const SYNC_US = 200;
+/** Base duration of an SQLite commit without a cost model, and of deleting a unit's files. */
 const BOOKS_US = 2_000;
 const BOOKS_BYTES_PER_US = 160;
-/** Books do so many steps of archiving once in so many ticks. */
+/** Maximum number of archiving steps (delete transactions) that a replica performs at a time. */
 const ARCHIVE_STEPS = 16;
-/** A check of each unit's books begins at this interval. */
+/** Interval at which a background integrity check of each unit's SQLite books starts. */
 const CHECK_MS = 1_500;
+/** The possible intervals, in ticks, between a replica's bursts of archiving. */
 const ARCHIVE_TICKS = [1, 3, 10, 25];
-/** A server makes up for no more ticks than lie between two heartbeats. */
+/**
+ * Maximum number of skipped ticks whose CPU cost one tick is charged with: a heartbeat interval.
+ */
 const TICKS_AT_ONCE_MAX = 10;
-/** Simulated wall clocks start at 2026-01-01T00:00:00Z, ns. */
+/** Initial time of all simulated wall clocks: 2026-01-01T00:00:00Z, in ns since the Unix epoch. */
 export const WALL_START_NS = 1_767_225_600_000_000_000n;
 
 export interface HostOptions {
   readonly scheduler: Scheduler;
   readonly seed: number;
   readonly server: ServerOptions;
-  /** Null means that CPU is free, and that all that comes in is a turn of its own. */
+  /**
+   * The CPU and disk model. If null, CPU time is free, and each input is handled at once on its
+   * own.
+   */
   readonly busy: Busy | null;
   readonly books: SimulatedBooksOptions;
   readonly bucket: Bucket;
-  /** The server has read of a promotion in the bucket. The call is an event of its own. */
+  /**
+   * Called, as a separate event, when the server has read of a disaster promotion in the arbiter's
+   * bucket.
+   */
   promoted(record: ArbiterRecord): void;
-  /** The server has said this to a peer on a lane in one turn. */
+  /**
+   * Sends a frame: the messages that one iteration of the server produced for one peer and traffic
+   * class.
+   */
   send(from: ServerId, to: ServerId, lane: Lane, frame: readonly PeerMessage[]): void;
   log(server: ServerId, level: string, text: string): void;
-  /** A unit of the server has applied an entry, as Environment tells. */
+  /**
+   * Called after a unit on the server has applied a log entry. `results` is null unless it is a
+   * command.
+   */
   readonly applied?: (
     server: ServerId,
     unit: number,
     entry: Entry,
     results: Results | null,
   ) => void;
-  /** The server has removed the books of a unit that has left it. */
+  /** Called after the server has deleted its replica of a unit that moved away. */
   readonly deleted?: (unit: number) => void;
-  /** The server asks for the end of its process. The call is an event of its own. */
+  /** Called, as a separate event, when the server asks for its process to exit. */
   fatal(server: ServerId, error: Error): void;
 }
 
-/** A host with costs is busy while it works. */
+/** The resources that make a simulated host's work take time: costs, CPU cores and disk. */
 export interface Busy {
   readonly costs: Costs;
-  /** The host's threads run on these cores. */
+  /** The CPU cores on which the host's threads run. */
   readonly cores: Cores;
   /**
-   * A shared disk has room for one operation at a time. Null means that the host has a disk of its
-   * own.
+   * The disk that all hosts share, modelled as a single core so that it performs one operation at a
+   * time. Null if each host has its own.
    */
   readonly sharedDisk: Cores | null;
 }
 
 type What = 'tick' | 'turn' | 'disk' | 'books' | 'doors' | 'fatal';
 
-/** Counts tell what happened on a machine so far, and so whether a fault has met anything. */
+/** Counters of events on a simulated host. They show whether an injected fault took effect. */
 export interface HostCounts {
-  /** Events waited for a process that stood still. */
+  /** Number of events that had to wait because the process was paused. */
   held: number;
-  /** Attempts to connect got no answer. */
+  /** Number of connection attempts that got no response. */
   swallowed: number;
-  /** The storage thread was given so many commits. */
+  /** Number of SQLite commits handed to the storage thread. */
   commits: number;
   wallReads: number;
   ticks: number;
-  /** Rounds of the logic thread took their time. */
+  /** Number of event-loop rounds of the main thread. Counted only with a cost model. */
   rounds: number;
 }
 
 /**
- * A simulated server runs on this machine, whose disk and books outlive the process. Nothing of the
- * server is replaced: it is called as by server/node, from simulated events.
+ * A simulated machine that runs the production `Server`, driven by simulated events instead of by
+ * Node's event loop. Its disk and SQLite books outlive the process.
  */
 export class Host {
   readonly id: ServerId;
@@ -106,44 +123,53 @@ export class Host {
   #options: HostOptions;
   readonly disk: SimDisk;
   readonly #books = new Map<number, SimulatedBooks>();
-  /** Processes are counted, so that events of an ended one do nothing. */
+  /**
+   * Process generation, incremented at every start and exit, so that a dead process's events are
+   * ignored.
+   */
   #process = 0;
   #server: Server | null = null;
-  /** The process has doors once a client has come. */
+  /** The process's admission queues for client requests. Null until they are first needed. */
   #doors: AdmissionQueues | null = null;
-  /** Clients' streams have readers by their connection. */
+  /** The reader of each client's request stream, by connection. */
   readonly #readers = new Map<string, StreamReader>();
-  /** The process has closed its connections, and comes to its end. */
+  /** Whether the process has closed its connections in order to exit. */
   #isLeaving = false;
   /**
-   * The server has said this since the last turn, by peer and lane in the order of the first
-   * message of each.
+   * Outgoing messages since the server's last iteration, grouped by peer and traffic class, in
+   * order of first use.
    */
   #outbox: { to: ServerId; lane: Lane; frame: PeerMessage[] }[] = [];
-  /** A turn is on its way. */
+  /** Whether an iteration of the server's loop is already scheduled. */
   #awake = false;
-  /** The next tick of the server makes up for these. */
+  /** Timer ticks since the server's last tick ran. Its next tick is charged for their CPU cost. */
   #ticksSlept = 0;
   readonly #whats: Readonly<Record<What, number>>;
-  /** Null means that there is no process, or that CPU is free. */
+  /** The CPU model of the running process. Null if there is no process, or no cost model. */
   #threads: Threads | null = null;
   readonly #led: LedEntries = new Map();
   readonly #diskTimes: Random;
-  /** All that the processor does takes this many times longer than usual. */
+  /** Slowdown factor for all CPU work. 1 is normal. */
   cpuSlowness = 1;
-  /** Each disk operation takes this many times longer than usual. */
+  /** Slowdown factor for each disk operation. 1 is normal. */
   diskSlowness = 1;
-  /** Each commit of the books takes this many times longer than usual. */
+  /** Slowdown factor for each SQLite commit. 1 is normal. */
   booksSlowness = 1;
-  /** Checks take much of a run's time, so only a server with damaged books makes them. */
+  /**
+   * Whether background integrity checks of the SQLite books run. They are slow, so they are enabled
+   * only on hosts with injected corruption.
+   */
   checksBooks = false;
-  /** The wall clock is off by so much. */
+  /** Error added to the wall clock. */
   clockOffsetMs = 0;
-  /** An attempt to connect gets no answer, not even a refusal. */
+  /** If true, connection attempts get no response, not even a refusal. */
   swallowsConnections = false;
-  /** The next process will be of this release. */
+  /** The software release that the next process will run. */
   release: Release;
-  /** The last process showed this when others last saw it. */
+  /**
+   * Whether the server was fit for a disaster promotion, as its last process reported when it
+   * disconnected or ended. Null if unknown.
+   */
   lastShown: Promotability | null = null;
   readonly #clock: HostClock;
   readonly counts: HostCounts = {
@@ -155,8 +181,8 @@ export class Host {
     rounds: 0,
   };
   /**
-   * A process stands still as after SIGSTOP, and all that happens to it waits here, in order. Null
-   * means that it runs.
+   * The events that wait, in order, while the process is paused as by SIGSTOP. Null if it isn't
+   * paused.
    */
   #held: (() => void)[] | null = null;
 
@@ -182,17 +208,17 @@ export class Host {
     });
   }
 
-  /** Others can reach this process. Null means that there is none. */
+  /** The running server, or null if there is no process or it has closed its connections. */
   get server(): Server | null {
     return this.#isLeaving ? null : this.#server;
   }
 
-  /** A running process need not be reachable. */
+  /** Whether a process exists, even if it has closed its connections. */
   get isRunning(): boolean {
     return this.#server !== null;
   }
 
-  /** The process closes its connections, so that what it still does it does for itself. */
+  /** Closes the process's connections. It keeps running, but is unreachable and sends nothing. */
   disconnect(): void {
     this.lastShown = this.#server?.promotability ?? null;
     this.#isLeaving = true;
@@ -202,6 +228,7 @@ export class Host {
     return this.#books;
   }
 
+  /** Starts a new server process on what the host's disk holds. */
   start(): void {
     if (this.#server !== null) throw new Error(`server ${this.id} is running`);
     this.#process += 1;
@@ -209,7 +236,7 @@ export class Host {
     this.#awake = false;
     this.#outbox = [];
     this.#threads = this.#startThreads();
-    // The machine stands still, whichever process it has.
+    // A pause applies to the machine, and so to a new process too.
     if (this.isPaused) this.pause();
     this.disk.failSyncs(0);
     const random = new Random(this.#options.seed, `server ${this.id} process ${this.#process}`);
@@ -247,7 +274,10 @@ export class Host {
     this.#tick();
   }
 
-  /** The bucket's answers are inputs of the process that has asked. */
+  /**
+   * Returns the current process's access to the arbiter's bucket. Responses are dropped if the
+   * process has ended.
+   */
   #arbiter(): ArbiterHost {
     const { bucket } = this.#options;
     const process = this.#process;
@@ -264,9 +294,9 @@ export class Host {
   }
 
   /**
-   * The process ends as by kill -9 with a power cut, so that what was not synced may be lost or
-   * torn. A commit of the books that was under way is lost, or kept though nobody was told. What
-   * the disk keeps is drawn, unless said.
+   * Cuts the power: the process dies, and unsynced writes may be lost or torn. `booksInFlight` says
+   * whether an SQLite commit in progress survives. `choose` decides what the disk keeps, and is
+   * random by default.
    */
   kill(booksInFlight: 'lost' | 'kept' = 'lost', choose?: Choose): void {
     if (this.#server === null) throw new Error(`server ${this.id} is not running`);
@@ -278,8 +308,7 @@ export class Host {
   }
 
   /**
-   * The process dies alone, so what it had written reads back, whether a sync has brought it to the
-   * disk or not.
+   * Kills only the process. Its completed writes stay readable, whether or not they were synced.
    */
   die(): void {
     if (this.#server === null) throw new Error(`server ${this.id} is not running`);
@@ -290,7 +319,7 @@ export class Host {
     for (const books of this.#books.values()) books.kill();
   }
 
-  /** The process ends in order, with nothing under way. */
+  /** Ends the process cleanly. Throws if any I/O is in progress. */
   exit(): void {
     if (!this.isIdle) throw new Error(`server ${this.id} still has work under way`);
     this.#server?.stop();
@@ -299,7 +328,8 @@ export class Host {
   }
 
   #processEnded(): void {
-    // A small limit of memory may let folds go even in the last moments of an orderly stop.
+    // Under a small memory limit, held write batches may be released even at the end of a graceful
+    // stop.
     if (!this.#isLeaving || this.#options.server.holdLimits !== undefined)
       this.lastShown = this.#server?.promotability ?? null;
     this.#server = null;
@@ -310,47 +340,51 @@ export class Host {
     this.#threads = null;
   }
 
-  /** Neither the disk nor the books of an idle machine have anything under way. */
+  /** Whether no disk operation and no SQLite commit is in progress. */
   get isIdle(): boolean {
     const committing = [...this.#books.values()].some((books) => books.isCommitting);
     return this.disk.doing === 'idle' && !committing;
   }
 
-  /** A logic thread that is at work may hold frames that have arrived, or are yet to leave. */
+  /**
+   * Whether the main thread is working or has input queued, and so may hold received or unsent
+   * frames.
+   */
   get isAtWork(): boolean {
     return this.#threads?.isLogicIdle === false;
   }
 
-  /** Somebody removes the files of the books while the server is down. */
+  /** Deletes the SQLite files of all units. The server must be down. */
   loseBooks(): void {
     for (const books of this.#books.values()) books.remove();
     this.#books.clear();
   }
 
-  /** Somebody removes the files of the log while the server is down. */
+  /** Deletes the files of the write-ahead log. The server must be down. */
   loseLog(): void {
     this.disk.removeAll();
   }
 
-  /**
-   * Somebody copies the files of the log while the server is down, and the result puts the copy
-   * back.
-   */
+  /** Copies the log's files while the server is down. Returns a function that restores the copy. */
   copyLog(): () => void {
     const copy = this.disk.fork(() => {});
     return () => this.disk.putBack(copy);
   }
 
-  /** Reads the log back from a copy of the disk, as a process would that started now. */
+  /** Opens the log on a copy of the disk, as a process that started now would see it. */
   readLog(): Log {
     return this.#openLog(this.disk.fork(() => {}));
   }
 
-  /** The server is down. It becomes the only founder of another cluster, with the log that `fill` writes. */
+  /**
+   * Makes the stopped server the sole founder of a new cluster, with a new log that `fill` writes.
+   * Used for a disaster promotion.
+   */
   refound(clusterId: string, topology: Topology, fill: (log: Log) => void): void {
     const server = { ...this.#options.server, clusterId, topology, founders: [this.id] };
     this.#options = { ...this.#options, server };
-    // The command syncs the books before it writes the log, so no power cut takes their commits back.
+    // `evenkeel promote` syncs the books before it writes the log, so no power cut undoes their
+    // commits.
     for (const books of this.#books.values()) books.crash('kept');
     const steps: (() => void)[] = [];
     const disk = new SimDisk((_kind, _bytes, done) => steps.push(done));
@@ -374,11 +408,12 @@ export class Host {
     return Log.open(disk, identity, { segmentBytes, cacheBytes: logCacheBytes });
   }
 
+  /** Cancels any sync failure that was injected and hasn't happened yet. */
   neverFails(): void {
     this.disk.failSyncs(0);
   }
 
-  /** The next sync of the log fails, so that the server must end. */
+  /** Makes the log's next sync fail, so that the server must exit. */
   failNextSync(): void {
     this.disk.failSyncs(1);
   }
@@ -387,13 +422,13 @@ export class Host {
     return this.#held !== null;
   }
 
-  /** The process stands still, as after SIGSTOP, until `resume`. */
+  /** Pauses the process, as SIGSTOP does, until `resume`. */
   pause(): void {
     this.#held ??= [];
     this.#threads?.hold();
   }
 
-  /** All that has come due meanwhile happens at once, in order. */
+  /** Resumes a paused process, and runs the events that were held meanwhile, in order. */
   resume(): void {
     const held = this.#held;
     this.#held = null;
@@ -410,7 +445,7 @@ export class Host {
     return this.#clock.driftPpm;
   }
 
-  /** The server's clocks, and so its ticks, go so much faster than they should from now on. */
+  /** Makes the server's clocks and ticks run fast by `ppm` parts per million from now on. */
   drift(ppm: number): void {
     this.#clock.drift(ppm);
   }
@@ -433,8 +468,8 @@ export class Host {
   }
 
   /**
-   * What clients have sent is read when the process moves, and has the time for it. Without a
-   * `caller` it need not wait for its turn.
+   * Calls `read` with the server's gateway once the process has time for a client's input, or never
+   * if there is no process. Without a `caller`, requests bypass admission control.
    */
   serve(read: (gateway: Gateway) => void, caller: Caller | null = null): void {
     const running = this.#server;
@@ -482,7 +517,8 @@ export class Host {
   }
 
   /**
-   * A server that is cut off from its units tells its clients so, as server/node does every 100 ms.
+   * Makes a server that can reach no other zone send its clients away, as a real one checks every
+   * 100 ms.
    */
   sendClientsAwayIfCutOff(): void {
     this.#whenAwake(() =>
@@ -619,7 +655,7 @@ export class Host {
     });
   }
 
-  /** Each replica deletes at a pace of its own. */
+  /** Advances the deletion of archived rows. Each replica has its own random pace. */
   #archive(): void {
     for (const [unit, books] of this.#books) {
       if (!books.isArchiving) continue;
@@ -646,7 +682,9 @@ export class Host {
     this.#later(0, this.#whats.fatal, () => this.#options.fatal(this.id, error));
   }
 
-  /** A log that has failed, or meets damage, throws, which ends the process in production too. */
+  /**
+   * Runs server code, and treats a `LogError` (failed or corrupt log) as fatal, as production does.
+   */
   #guard(run: () => void): void {
     try {
       run();
@@ -656,7 +694,7 @@ export class Host {
     }
   }
 
-  /** The logic thread takes the input at once, or when it has the time. */
+  /** Passes an input to the main thread: at once, or when it is neither paused nor busy. */
   #input(run: () => void): void {
     this.#whenAwake(() => {
       if (this.#threads === null) this.#guard(run);
@@ -664,7 +702,10 @@ export class Host {
     });
   }
 
-  /** Nothing runs if the process has ended by then. */
+  /**
+   * Schedules `run` for the current process. It waits while that is paused, and is dropped if it
+   * has ended.
+   */
   #later(delayUs: number, what: number, run: () => void): void {
     const process = this.#process;
     this.#options.scheduler.after(delayUs, what, () => {
@@ -673,27 +714,29 @@ export class Host {
   }
 
   /**
-   * What comes over a connection waits for a process that stands still, and is lost if there is
-   * none.
+   * Calls `run` with the server, as for input from a connection: it waits while the process is
+   * paused, and is dropped if there is none.
    */
   whenAwake(run: (server: Server) => void): void {
     const running = this.#server;
     if (running !== null) this.#whenAwake(() => run(running));
   }
 
-  /** Each process has an epoch of its own. */
+  /** A number that identifies the current process. It changes at every start and exit. */
   get epoch(): number {
     return this.#process;
   }
 
-  /** A process that stands still does this when it goes on, if it lives then. */
+  /**
+   * Calls `run` now or, if the process is paused, when it resumes, provided that it is still alive.
+   */
   #whenAwake(run: () => void): void {
     if (this.#held === null) {
       run();
       return;
     }
     const process = this.#process;
-    // A pause does nothing to a process that is dead.
+    // A pause has no effect on a dead process, so don't count it.
     if (this.server !== null) this.counts.held += 1;
     this.#held.push(() => {
       if (process === this.#process) run();

@@ -7,7 +7,7 @@ import { Scheduler } from './scheduler.ts';
 const BULK_BYTES = 1_000;
 const UNTIL_US = 100_000_000;
 
-/** A message is told by its number, and has that size. */
+/** Returns a message of the given size that is identified by `number`. */
 function message(number: number, bytes = BULK_BYTES): PeerMessage {
   const body = new Uint8Array(bytes);
   return { type: 'request', unit: 1, kind: 1, epoch: 1, ref: number, body };
@@ -45,7 +45,7 @@ function start(loss?: number) {
         network.send(1, 2, lane, [message(number, bytes)]);
       }
     },
-    /** A message is sent each millisecond. */
+    /** Sends `count` messages, one per millisecond. */
     sendSteadily: (count: number) => {
       for (let number = 0; number < count; number += 1) {
         scheduler.after(number * 1_000, 'send', () =>
@@ -60,7 +60,7 @@ function start(loss?: number) {
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i);
 
 describe('a link', () => {
-  it('that is sound brings all in order, after its delay and jitter', () => {
+  it('that is healthy delivers everything in order, after its delay and jitter', () => {
     const link = start();
     link.sendSteadily(50);
     link.runAll();
@@ -71,7 +71,7 @@ describe('a link', () => {
     });
   });
 
-  it('brings what was sent at once one after the other, never in an order of chance', () => {
+  it('delivers frames that were sent at the same time in order', () => {
     const link = start();
     link.send(0, 200);
     link.runAll();
@@ -102,7 +102,7 @@ describe('a link', () => {
     expect(link.network.counts(1, 2).delayed).toBe(100);
   });
 
-  it('that loses packets brings all the same, late, and what follows in the lane waits', () => {
+  it('that loses packets still delivers everything, late, and later frames of the stream wait', () => {
     const link = start();
     link.set({ loss: 0.1 });
     link.sendSteadily(300);
@@ -124,14 +124,14 @@ describe('a link', () => {
     expect(link.numbers().length).toBeLessThan(30);
   });
 
-  it('loses packets as the zones it joins do anyway', () => {
+  it('loses packets at the base rate between its zones', () => {
     const link = start(0.1);
     link.sendSteadily(300);
     link.runAll();
     expect(link.network.counts(1, 2).resent).toBeGreaterThan(10);
   });
 
-  it('that doubles brings some twice, and each once at its time', () => {
+  it('that duplicates delivers some frames twice, and each once on time', () => {
     const link = start();
     link.set({ duplicate: 0.5 });
     link.sendSteadily(100);
@@ -152,7 +152,7 @@ describe('a link', () => {
     expect(link.network.counts(1, 2).reordered).toBeGreaterThan(10);
   });
 
-  it('that is clogged holds all, and brings it at once and in order when it is not', () => {
+  it('that is clogged holds everything, and delivers it at once and in order afterwards', () => {
     const link = start();
     link.set({ clogged: true });
     link.sendSteadily(50);
@@ -174,7 +174,7 @@ describe('a link', () => {
     expect(link.numbers().at(-1)).toBe(39);
   });
 
-  it('of little bandwidth carries one after the other, each lane for itself', () => {
+  it('of low bandwidth transmits one frame at a time on each peer stream', () => {
     const link = start();
     // With the head each takes 1,040 bytes, which is some 10 ms.
     link.set({ bytesPerMs: 104 });
@@ -188,7 +188,7 @@ describe('a link', () => {
     expect(link.network.counts(1, 2).queued).toBe(9);
   });
 
-  it('that gets its bandwidth back lets go of what waits, in order', () => {
+  it('that gets its bandwidth back releases the queued frames in order', () => {
     const link = start();
     link.set({ bytesPerMs: 1 });
     link.send(0, 10);
@@ -202,7 +202,7 @@ describe('a link', () => {
     expect(link.numbers()).toHaveLength(12);
   });
 
-  it('brings the first part of what a process had sent when it ended, and nothing to one that ended', () => {
+  it('delivers a prefix of what a process had sent when it ended, and nothing to an ended one', () => {
     const counts = new Set<number>();
     const link = start();
     for (let run = 0; run < 20; run += 1) {

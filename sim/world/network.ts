@@ -6,29 +6,30 @@ import type { Random } from './random.ts';
 import { hashOf, mix } from './run-hash.ts';
 import type { Scheduler } from './scheduler.ts';
 
-/** A link is like this while nothing is wrong with it. */
+/** The one-way latency and jitter of a healthy network link. */
 export interface LinkModel {
   readonly delayUs: number;
   readonly jitterUs: number;
-  /** This share of packets is lost, see LinkFaults. */
+  /** Probability that a packet is lost and must be retransmitted. Defaults to 0. */
   readonly loss?: number;
 }
 
-/** One direction of a link has these faults. */
+/** The faults injected into one direction of a network link. */
 export interface LinkFaults {
-  /** All that is sent vanishes, also what is on its way. */
+  /** Whether all frames are dropped, including those in flight. */
   readonly cut: boolean;
-  /** All that is sent waits until this is over. */
+  /** Whether frames are held back, to be delivered when this is cleared. */
   readonly clogged: boolean;
-  /** The delay comes on top of what the link takes anyway. */
+  /** Extra latency, on top of the link's normal one. */
   readonly delayUs: number;
   readonly jitterUs: number;
-  /** This share of packets is lost, and sent again when that is found out. */
+  /** Probability that a packet is lost. It is retransmitted after a delay, as by TCP. */
   readonly loss: number;
-  /** These shares of frames arrive twice, or are overtaken by others. */
+  /** Probability that a frame arrives twice. */
   readonly duplicate: number;
+  /** Probability that a frame is delayed out of order, so that later ones overtake it. */
   readonly reorder: number;
-  /** Each lane has this bandwidth. */
+  /** Bandwidth of each of the link's peer streams (control and bulk). Infinity means unlimited. */
   readonly bytesPerMs: number;
 }
 
@@ -45,18 +46,20 @@ export const SOUND_LINK: LinkFaults = {
   bytesPerMs: UNBOUNDED,
 };
 
-/** Counts tell what a direction of a link has done to frames so far. */
+/** Counters of what faults have done to the frames on one direction of a link. */
 export interface LinkCounts {
   cut: number;
   held: number;
   delayed: number;
-  /** Packets were sent again, or connections broke over the link. */
+  /** Number of frames that needed a retransmission. */
   resent: number;
+  /** Number of connections that repeated packet loss has broken. */
   broken: number;
   duplicated: number;
   reordered: number;
-  /** Frames waited for the one before, or were dropped, since more than a queue holds waited. */
+  /** Number of frames that were queued behind another one. */
   queued: number;
+  /** Number of frames dropped because the send queue was full. */
   dropped: number;
 }
 
@@ -64,37 +67,49 @@ export interface NetworkOptions {
   readonly scheduler: Scheduler;
   readonly random: Random;
   link(from: ServerId, to: ServerId): LinkModel;
-  /** Nothing happens if that server is down when the message arrives. */
+  /**
+   * Delivers a frame to its receiver. Not called if the receiver is down when the frame arrives.
+   */
   deliver(from: ServerId, to: ServerId, frame: readonly PeerMessage[]): void;
   isUp(server: ServerId): boolean;
-  /** Both ends open a new connection after too many repeats were lost. */
+  /** Called when repeated packet loss has broken a connection, so that both ends reconnect. */
   broken(from: ServerId, to: ServerId): void;
 }
 
-/** The run hash takes what becomes of a frame. */
+/** Tag in the run hash for the arrival of a reordered frame. */
 const OVERTAKEN = 1;
+/** Tag in the run hash for the arrival of a duplicate frame. */
 const AGAIN = 2;
+/** Tag in the run hash for the end of a frame's transmission over a link of limited bandwidth. */
 const CARRIED = 3;
-/** Some copies come when what they ask for has long been done and forgotten. */
+/** Usual maximum delay of a duplicate frame after the original. */
 const DUPLICATE_LATER_US_MAX = 50_000;
+/** Maximum delay of a very late duplicate, which arrives when its request is long forgotten. */
 const DUPLICATE_LONG_LATER_US_MAX = 2_000_000;
+/** Probability that a duplicate frame is a very late one. */
 const LONG_LATER = 0.1;
-/** Frames that are overtaken arrive up to so much later. */
+/** Maximum extra delay of a reordered frame. */
 const REORDER_LATER_US_MAX = 20_000;
 const PACKET_BYTES = 1_400;
 /**
- * A lost packet is found missing after two round trips, and a lost repeat after this, doubling each
- * time.
+ * Initial retransmission timeout. A packet's first loss is detected after 2 round trips, and each
+ * further loss after this timeout, with exponential backoff.
  */
 const REPEAT_US_MIN = 200_000;
-/** A packet that was lost so often breaks its connection. */
+/** Number of lost retransmissions of one packet that breaks the connection. */
 const REPEATS_MAX = 6;
-/** What waits for a peer beyond these sizes is dropped, the oldest first, as by server/node. */
+/**
+ * Size limit of the send queue of each peer stream. Beyond it the oldest frames are dropped, as in
+ * a real server.
+ */
 const QUEUE_BYTES_MAX: Readonly<Record<Lane, number>> = { control: 1 << 20, bulk: 32 << 20 };
 
-/** A connection ends with a process at either end, or by too many losses. */
+/**
+ * A simulated connection. It ends when the process at either end does, or after too many packet
+ * losses.
+ */
 interface Connection {
-  /** What would arrive later is lost. */
+  /** Frames that would arrive after this time are lost. Infinity while the connection is open. */
   arrivesUntilUs: number;
 }
 
@@ -104,18 +119,30 @@ interface Waiting {
 }
 
 interface LaneState {
-  /** The run hash takes this number for the way and the lane. */
+  /**
+   * A hash of sender, receiver and traffic class, which identifies this stream's events in the run
+   * hash.
+   */
   readonly what: number;
   connection: Connection;
-  /** The next frame never arrives before the last one. */
+  /**
+   * Arrival time of the last frame sent in order. The next one arrives later, which keeps the
+   * stream FIFO.
+   */
   lastArrivalUs: number;
-  /** A clogged or bounded link has yet to carry these, oldest first. The first is being carried. */
+  /**
+   * Frames queued on a clogged or bandwidth-limited link, oldest first. The first is being
+   * transmitted.
+   */
   waiting: Waiting[];
   waitingBytes: number;
-  /** The number goes up when what is being carried is so no longer. */
+  /**
+   * Generation of the transmission in progress. Incrementing it cancels the scheduled completion.
+   */
   carrying: number;
 }
 
+/** The state of one direction of the link between two servers. */
 interface Way {
   readonly from: ServerId;
   readonly to: ServerId;
@@ -126,13 +153,13 @@ interface Way {
 }
 
 /**
- * A frame has what a server says to a peer in one turn over one lane. Frames keep their order
- * within a lane of a pair, as over one connection. When the sender's process ends the first part of
- * what is on its way still arrives.
+ * The simulated network between servers. It carries frames: the messages that one iteration of a
+ * server produces for one peer and traffic class. Each class has its own FIFO stream, like a TCP
+ * connection. When a sender's process ends, a prefix of its frames in flight still arrives.
  */
 export class Network {
   readonly #options: NetworkOptions;
-  /** Keys are from * 65,536 + to. Ways are walked in the order of first use. */
+  /** The directed links in order of first use, keyed by `from * 65,536 + to`. */
   readonly #ways = new Map<number, Way>();
 
   #underWay = 0;
@@ -141,7 +168,7 @@ export class Network {
     this.#options = options;
   }
 
-  /** Frames under way were sent and have not arrived. */
+  /** Number of frames in flight. */
   get underWay(): number {
     return this.#underWay;
   }
@@ -150,7 +177,10 @@ export class Network {
     this.#send(this.#way(from, to), lane, frame);
   }
 
-  /** What a clogged link held comes at once when it is no longer clogged. */
+  /**
+   * Replaces the faults of one direction of a link. Frames that a clog held back are sent once it
+   * is lifted.
+   */
   setFaults(from: ServerId, to: ServerId, faults: LinkFaults): void {
     const way = this.#way(from, to);
     way.faults = faults;
@@ -167,7 +197,8 @@ export class Network {
   }
 
   /**
-   * What `from` sends to `to` vanishes, also what is on its way. The other direction is left alone.
+   * Drops all frames from `from` to `to`, including those in flight. The other direction is not
+   * affected.
    */
   cut(from: ServerId, to: ServerId): void {
     this.setFaults(from, to, { ...this.faults(from, to), cut: true });
@@ -177,7 +208,7 @@ export class Network {
     this.setFaults(from, to, { ...this.faults(from, to), cut: false });
   }
 
-  /** A link with an extra delay of 0 is as usual. */
+  /** Sets the extra latency of one direction of a link. 0 restores the normal latency. */
   delay(from: ServerId, to: ServerId, extraUs: number): void {
     this.setFaults(from, to, { ...this.faults(from, to), delayUs: extraUs });
   }
@@ -187,8 +218,8 @@ export class Network {
   }
 
   /**
-   * Connections of the process are gone: what it had sent last may be lost too, and all that was on
-   * its way to it.
+   * Closes the connections of a process that has ended. All frames in flight to it are lost, and so
+   * may be the last ones that it sent.
    */
   processEnded(server: ServerId): void {
     const { scheduler, random } = this.#options;
@@ -218,14 +249,17 @@ export class Network {
     state.waiting.push({ frame, bytes });
     state.waitingBytes += bytes;
     while (state.waitingBytes > QUEUE_BYTES_MAX[lane] && state.waiting.length > 2) {
-      // The first frame is half on its way, and so never dropped.
+      // Never drop the first frame, which is partly transmitted.
       state.waitingBytes -= state.waiting.splice(1, 1)[0]!.bytes;
       way.counts.dropped += 1;
     }
     if (state.waiting.length === 1) this.#carry(way, lane);
   }
 
-  /** The first frame that waits is carried as the link is now. */
+  /**
+   * Starts or restarts the transmission of a stream's queued frames under the link's current
+   * faults.
+   */
   #carry(way: Way, lane: Lane): void {
     const { scheduler } = this.#options;
     const state = way.lanes[lane];
@@ -283,7 +317,7 @@ export class Network {
       scheduler.after(laterUs - scheduler.nowUs, mix(what, OVERTAKEN), arrive);
       return;
     }
-    // Two frames never arrive at the same time, since such events come in any order.
+    // Two frames never arrive at the same time, because simultaneous events run in random order.
     const arrivalUs = Math.max(earliestUs, state.lastArrivalUs + 1);
     state.lastArrivalUs = arrivalUs;
     this.#underWay += 1;
@@ -299,7 +333,7 @@ export class Network {
   }
 
   /**
-   * A frame comes later by so much if packets of it were lost. Null means that its connection
+   * Returns the delay that packet loss and retransmission add to a frame, or null if the connection
    * breaks.
    */
   #repeatUs(way: Way, frame: readonly PeerMessage[], loss: number): number | null {

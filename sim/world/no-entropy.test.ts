@@ -31,11 +31,11 @@ const SOURCES: readonly [string, () => unknown][] = [
 ];
 
 describe('simulated code', () => {
-  it.each(SOURCES)('that reaches %s throws, and is told so', (name, reach) => {
+  it.each(SOURCES)('that calls %s throws an error that names it', (name, reach) => {
     expect(() => withoutEntropy(reach)).toThrow(`simulated code has called ${name},`);
   });
 
-  it('leaves all as it was, also when it throws', () => {
+  it('restores the globals, also when it throws', () => {
     const all = () => [Date, setTimeout, Math.random, process.hrtime, randomUUID, fetch];
     const before = all();
     expect(() =>
@@ -48,7 +48,7 @@ describe('simulated code', () => {
     expect(new Date()).toBeInstanceOf(Date);
   });
 
-  it('may stand back for those who watch it, and is watched again afterwards', () => {
+  it('may lift the ban temporarily, for observers', () => {
     withoutEntropy(() => {
       expect(withEntropy(() => Date.now())).toBeGreaterThan(0);
       expect(withEntropy(() => new Date(5)).getTime()).toBe(5);
@@ -61,7 +61,7 @@ describe('simulated code', () => {
     });
   });
 
-  it('of a whole server reaches none', () => {
+  it('of a whole server uses no source of nondeterminism', () => {
     const world = new World({ seed: 3, units: 2 });
     withoutEntropy(() => {
       world.start();

@@ -5,8 +5,8 @@ import timersPromises from 'node:timers/promises';
 import { EvenkeelError } from '../../server/core/error.ts';
 
 /**
- * A source tells a time, draws a chance that the seed does not decide, or lets something happen by
- * itself.
+ * A global source of nondeterminism, `owner[key]`: a clock, a random generator, a timer or the
+ * like.
  */
 interface Source {
   readonly owner: object;
@@ -41,13 +41,13 @@ const SOURCES: readonly Source[] = [
   ...sourcesOf(timersPromises, 'timers/promises.', TIMERS),
 ];
 
-/** This many calls of `withoutEntropy` are under way, and the innermost one may be lifted. */
+/** Nesting depth of `withoutEntropy`, and whether `withEntropy` has lifted the ban for now. */
 const state = { depth: 0, isLifted: false };
 
 /**
- * While simulated code runs all of SOURCES throw `entropy_reached`, each by its name, so that
- * nothing but the seed can decide anything. `run` must not be asynchronous, or others would be
- * caught by it.
+ * Calls `run` with all real clocks, random generators and timers replaced by stubs that throw
+ * `entropy_reached`, so that only the seed determines a simulation. `run` must be synchronous,
+ * because the stubs are global.
  */
 export function withoutEntropy<Result>(run: () => Result): Result {
   const wasLifted = state.isLifted;
@@ -63,7 +63,10 @@ export function withoutEntropy<Result>(run: () => Result): Result {
   }
 }
 
-/** The progress that people see looks at the real clock, so this is cheap. */
+/**
+ * Calls `run` with real clocks and randomness allowed again inside `withoutEntropy`. It is cheap
+ * enough for progress displays.
+ */
 export function withEntropy<Result>(run: () => Result): Result {
   const wasLifted = state.isLifted;
   state.isLifted = true;
@@ -74,13 +77,14 @@ export function withEntropy<Result>(run: () => Result): Result {
   }
 }
 
+/** Replaces all sources of nondeterminism by guards. Returns a function that restores them. */
 function install(): () => void {
   const found = SOURCES.map(({ owner, key }) => Object.getOwnPropertyDescriptor(owner, key));
   for (const { owner, key, name } of SOURCES) {
     const value = guarded(name, Reflect.get(owner, key) as (...args: unknown[]) => unknown);
     Object.defineProperty(owner, key, { value, configurable: true, writable: true });
   }
-  // Named imports of Node's modules follow.
+  // Update the named imports of Node's built-in modules too.
   syncBuiltinESMExports();
   return () => {
     SOURCES.forEach(({ owner, key }, i) => {
@@ -92,8 +96,8 @@ function install(): () => void {
 }
 
 /**
- * The guarded thing throws when it is called or made, and so do the functions that hang from it,
- * such as Date.now.
+ * Wraps a function or constructor so that it throws while nondeterminism is banned. Its static
+ * methods, such as `Date.now`, are wrapped too.
  */
 function guarded(name: string, real: (...args: unknown[]) => unknown): unknown {
   const check = () => {
@@ -124,7 +128,10 @@ function reached(name: string): EvenkeelError {
   );
 }
 
-/** Leaves out what this Node lacks, as Node 22 does `randomUUIDv7`. */
+/**
+ * Describes the given members of `owner`, except those that this Node version doesn't have, such as
+ * `randomUUIDv7` in Node 22.
+ */
 function sourcesOf(owner: object, prefix: string, keys: readonly string[]): Source[] {
   return keys.filter((key) => key in owner).map((key) => ({ owner, name: `${prefix}${key}`, key }));
 }

@@ -1,12 +1,10 @@
-/**
- * xoshiro128** (Blackman, Vigna) is small, fast, and good enough for choices, but not for secrets.
- */
+/** A seeded pseudo-random generator: xoshiro128** (Blackman, Vigna). Not suitable for secrets. */
 export class Random {
   readonly #state: Uint32Array;
 
   /**
-   * Each concern has a stream of its own: the same seed and label give the same stream, whatever
-   * other streams are used.
+   * Creates the random stream for a seed and a label. Each concern uses its own label, so that its
+   * numbers don't depend on how many the others draw.
    */
   constructor(seed: number, label: string) {
     let hash = (0x811c_9dc5 ^ seed) >>> 0;
@@ -15,7 +13,7 @@ export class Random {
     }
     this.#state = new Uint32Array(4);
     for (let i = 0; i < 4; i += 1) {
-      // splitmix32 gives near seeds unrelated states.
+      // splitmix32 gives similar seeds unrelated states.
       hash = (hash + 0x9e37_79b9) >>> 0;
       let mixed = hash;
       mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85eb_ca6b);
@@ -24,7 +22,7 @@ export class Random {
     }
   }
 
-  /** Numbers are uniform u32. */
+  /** Returns a uniformly distributed 32-bit unsigned integer. */
   next(): number {
     const state = this.#state;
     const s1 = state[1]!;
@@ -40,7 +38,7 @@ export class Random {
     return result;
   }
 
-  /** Integers are uniform in 0 .. bound - 1. */
+  /** Returns a uniformly distributed integer from 0 to `bound - 1`. */
   below(bound: number): number {
     return Math.floor((this.next() / 0x1_0000_0000) * bound);
   }

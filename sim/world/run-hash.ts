@@ -1,15 +1,18 @@
-/** What comes in is cut to 32 bits. */
+// Hash functions for the run hash, a fingerprint of all events that shows whether two simulations
+// were identical.
+
+/** Mixes the low 32 bits of `value` into a 32-bit hash. */
 export function mix(hash: number, value: number): number {
   const mixed = Math.imul((hash ^ value) | 0, 0x9e37_79b1);
   return (mixed ^ (mixed >>> 15)) >>> 0;
 }
 
-/** Times and lengths are non-negative safe integers. */
+/** Mixes a non-negative safe integer of up to 53 bits into a 32-bit hash. */
 export function mixWide(hash: number, value: number): number {
   return mix(mix(hash, value % 0x1_0000_0000), Math.floor(value / 0x1_0000_0000));
 }
 
-/** The hash is FNV-1a. */
+/** Returns the 32-bit FNV-1a hash of a string. */
 export function hashOf(text: string): number {
   let hash = 0x811c_9dc5;
   for (let i = 0; i < text.length; i += 1) {

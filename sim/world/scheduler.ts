@@ -3,24 +3,25 @@ import { hashOf, mix, mixWide } from './run-hash.ts';
 
 interface Event {
   timeUs: number;
-  /** An appointed event comes at its time whatever is skipped. */
-  readonly appointed: boolean;
   /**
-   * Events of the same time run in an order drawn from the seed, so that nothing can come to rely
-   * on one.
+   * Whether the event keeps its time when idle time is skipped. Other events are postponed by the
+   * skip.
    */
+  readonly appointed: boolean;
+  /** Random tie-breaker among simultaneous events, so that no code can depend on their order. */
   readonly shuffle: number;
   readonly sequence: number;
   /**
-   * The hash of the event's label: to hash a text each time would cost more than most events do.
+   * Hash of the event's label, for the run hash. Hashing a string each time would cost more than
+   * most events.
    */
   readonly what: number;
   readonly run: () => void;
 }
 
 /**
- * Simulated time is the only thing that makes anything happen. Events are in a binary heap over
- * time, shuffle and sequence.
+ * The discrete-event scheduler that drives the simulation. It keeps events in a binary heap,
+ * ordered by time and then by a seeded random number.
  */
 export class Scheduler {
   readonly #random: Random;
@@ -29,8 +30,7 @@ export class Scheduler {
   #skippedUs = 0;
   #sequence = 0;
   /**
-   * The hash takes every event that ran, and all facts that were noted, so equal runs have equal
-   * hashes.
+   * Running hash of all executed events and recorded facts. Identical runs have identical hashes.
    */
   #hash = 0x811c_9dc5;
   #ran = 0;
@@ -43,7 +43,7 @@ export class Scheduler {
     return this.#nowUs;
   }
 
-  /** Simulated time less the idle time that was skipped. */
+  /** Simulated time, not counting the idle time that was skipped. */
   get livedUs(): number {
     return this.#nowUs - this.#skippedUs;
   }
@@ -52,29 +52,33 @@ export class Scheduler {
     return this.#ran;
   }
 
-  /** The hash of the run so far has 8 hex digits. */
+  /** A fingerprint of all events so far, as 8 hex digits. Identical runs have the same one. */
   get runHash(): string {
     return this.#hash.toString(16).padStart(8, '0');
   }
 
-  /** A difference in a noted fact is a difference of the run. */
+  /** Mixes a fact into the run hash, so that runs that differ in it get different hashes. */
   note(fact: string | number): void {
     this.#hash = mix(this.#hash, typeof fact === 'number' ? fact : hashOf(fact));
   }
 
-  /** `what` says what will happen, and to whom. What happens often gives its hash, made once. */
+  /**
+   * Schedules `run` after a delay. `label` describes the event for the run hash. Frequent events
+   * pass a precomputed hash instead of a string.
+   */
   after(delayUs: number, what: string | number, run: () => void): void {
     this.#add(delayUs, what, run, false);
   }
 
-  /** An appointed event has its place in the run's time, so `skipIdle` does not move it. */
+  /** Schedules `run` after a delay, at a fixed time that `skipIdle` doesn't postpone. */
   appoint(delayUs: number, what: string | number, run: () => void): void {
     this.#add(delayUs, what, run, true);
   }
 
   /**
-   * Idle machines do the same over and over, so time goes on to `marginUs` before what is appointed
-   * next, or to `limitUs` if that is sooner. All else that is due comes as much later.
+   * Skips idle time, in which servers would only repeat heartbeats. The clock jumps to `marginUs`
+   * before the next fixed-time event, or before `limitUs` if that is sooner. All other events are
+   * postponed by the jump.
    */
   skipIdle(marginUs: number, limitUs: number): void {
     let nextUs = limitUs;
@@ -84,7 +88,7 @@ export class Scheduler {
     const skipUs = nextUs - marginUs - this.#nowUs;
     if (!(skipUs > 0) || skipUs === Infinity) return;
     for (const event of this.#heap) if (!event.appointed) event.timeUs += skipUs;
-    // A sorted array is a heap too.
+    // A sorted array is a valid heap.
     this.#heap.sort((a, b) => (before(a, b) ? -1 : 1));
     this.#nowUs += skipUs;
     this.#skippedUs += skipUs;
@@ -105,7 +109,7 @@ export class Scheduler {
     });
   }
 
-  /** Events run until the time is reached or `until` says so. */
+  /** Runs events up to the time `untilUs`, or until `until` returns true after an event. */
   run(untilUs: number, until: () => boolean = () => false): void {
     while (this.#heap.length > 0 && this.#heap[0]!.timeUs <= untilUs) {
       const event = this.#pop();

@@ -21,8 +21,8 @@ function transfer(id: number): Uint32Array {
 }
 
 /**
- * Servers share one core, all accounts are there, and a client's stream asks for more than they do
- * in a second.
+ * Sets up servers that share one core, creates the accounts, and floods one client's stream with
+ * more than a second of work.
  */
 function flooded() {
   const world = new World({ seed: 1, units: 1, costs: COSTS, sharedCores: 1 });
@@ -54,14 +54,14 @@ function flooded() {
       },
       { peer, isStream },
     );
-  /** The client's transfers were answered at these times. */
+  /** The times at which the flooding client's transfers were answered. */
   const floodUs: number[] = [];
   const ids = Array.from({ length: FLOOD }, (_, i) => i + 1);
   ask('flood', true, ids, () => floodUs.push(world.scheduler.nowUs));
   return { world, floodUs, ask };
 }
 
-it.each([true, false])('who asks for little goes before a flood: on a stream %s', (isStream) => {
+it.each([true, false])('a small client is served before a flood: on a stream %s', (isStream) => {
   const { world, floodUs, ask } = flooded();
   const { scheduler } = world;
   scheduler.run(scheduler.nowUs + SECOND_US / 10);

@@ -28,13 +28,13 @@ import type { StreamReader } from './stream-reader.ts';
 const NO_WORDS = new Uint32Array(0);
 const NO_TOKEN = new Uint8Array(0);
 
-/** A server knows a client as its caller. */
+/** A simulated client, as a server's admission control identifies it. */
 export interface Caller {
-  /** The peer is the client's connection. */
+  /** Name of the client's connection. */
   readonly peer: string;
   /**
-   * What comes on a stream waits for its turn however long that takes, while a call is refused
-   * after a while.
+   * Whether the client sends on a stream, whose requests wait for admission indefinitely. A unary
+   * call is refused after a while.
    */
   readonly isStream: boolean;
 }
@@ -42,19 +42,22 @@ export interface Caller {
 export interface ServedOptions {
   readonly gateway: Gateway;
   readonly queues: AdmissionQueues;
-  /** Null means that whoever asks need not wait for a turn, as an auditor. */
+  /** The client, or null for a caller that bypasses admission control, such as a checker. */
   readonly caller: Caller | null;
-  /** Only a stream has a reader. */
+  /** The reader of the client's stream, or null for a unary call. */
   readonly reader: StreamReader | null;
-  /** A request of so many events was read. */
+  /**
+   * Called for each request that is read, with its number of accounts, transfers or ids, to charge
+   * CPU time.
+   */
   readonly asked: (events: number) => void;
-  /** Answers leave when they may. */
+  /** Runs `send` when the server's current event-loop round ends, which is when responses leave. */
   readonly leave: (answer: () => void) => void;
 }
 
 /**
- * Clients see a server's gateway over the network, through its doors, as server/api/services lets
- * them in.
+ * A server's gateway as a simulated client sees it: behind admission control, as in the real gRPC
+ * services, and with the CPU time of requests charged.
  */
 export class ServedGateway implements Gateway {
   readonly #options: ServedOptions;
@@ -136,12 +139,15 @@ export class ServedGateway implements Gateway {
     return this.#readPage(done, (finish) => this.#gateway.accountTransfers(query, finish));
   }
 
-  /** The call that has read the rows holds its place at the door meanwhile. */
+  /**
+   * Reads transfer notes without admission control, because the call that read the rows still holds
+   * its admission.
+   */
   readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle {
     return this.#gateway.readNotes(rows, done);
   }
 
-  /** Erasures pass no door. */
+  /** Erases transfer notes. Erasures bypass admission control. */
   eraseNotes(request: ErasureRequest, done: ErasureDone): RequestHandle {
     return this.#gateway.eraseNotes(request, done);
   }
@@ -189,7 +195,10 @@ export class ServedGateway implements Gateway {
     );
   }
 
-  /** `none` is the answer that goes with a refusal. */
+  /**
+   * Admits a request through `queue`, unless that is null, and then runs it. `none` is the empty
+   * result that accompanies a refusal.
+   */
   #ask<Answer>(
     queue: AdmissionQueue | null,
     bytes: number,

@@ -1,23 +1,24 @@
 const CHUNK_BYTES = 16 << 10;
 
-/** Chunks are made when first written, and what was never written is zeros. */
+/**
+ * A growable sparse byte array. Chunks are allocated on first write, and unwritten bytes read as
+ * zeros.
+ */
 export class SparseBytes {
   #chunks: (Uint8Array | undefined)[] = [];
   /**
-   * These chunks are another's too, and must be copied before they change. Null means that there
-   * are none.
+   * Indexes of the copy-on-write chunks, which are shared with a fork. Null if there has been no
+   * fork.
    */
   #shared: Set<number> | null = null;
   #end = 0;
 
-  /** All from there on is zeros. */
+  /** The offset from which all bytes are known to be zeros. */
   get end(): number {
     return this.#end;
   }
 
-  /**
-   * The fork has the same bytes, for another future. Chunks are shared until either writes to one.
-   */
+  /** Returns an independent copy, which shares its chunks copy-on-write. */
   fork(): SparseBytes {
     const fork = new SparseBytes();
     const all = new Set(this.#chunks.keys());
@@ -52,7 +53,7 @@ export class SparseBytes {
     }
   }
 
-  /** All from there on are zeros again. */
+  /** Resets all bytes from offset `size` on to zeros. */
   truncate(size: number): void {
     this.#end = Math.min(this.#end, size);
     const index = Math.floor(size / CHUNK_BYTES);

@@ -2,19 +2,19 @@ import type { Asker } from '../../server/core/gateway/admission.ts';
 import type { AdmissionQueue } from '../../server/core/gateway/admission-queues.ts';
 
 /**
- * This many messages of one stream may wait for their turn, as by STREAM_WAITING_MAX of
- * server/api/services.
+ * Maximum number of one stream's requests that may wait for admission. It mirrors
+ * `STREAM_WAITING_MAX` in server/api/services.
  */
 const WAITING_MAX = 256;
 
 /**
- * A client's stream is read no further than its turns allow, as by SubmitStream in
- * server/api/services.
+ * Applies backpressure to a simulated client's request stream: it reads only while the admission
+ * queue has capacity, like `SubmitStream` in server/api/services.
  */
 export class StreamReader {
   readonly #asker: Asker;
   readonly #door: AdmissionQueue;
-  /** The function runs in a later round. */
+  /** Defers a function to a later round of the server's event loop. */
   readonly #later: (run: () => void) => void;
   #unread: (() => void)[] = [];
   #willRead = false;
@@ -25,13 +25,13 @@ export class StreamReader {
     this.#later = later;
   }
 
-  /** `read` is called in its turn. */
+  /** Queues an arrived message. `read` is called once the admission queue has capacity for it. */
   come(read: () => void): void {
     this.#unread.push(read);
     if (!this.#willRead) this.#read();
   }
 
-  /** One message that waited has begun. */
+  /** Reports that a waiting request was admitted, so that more of the stream may be read. */
   begun(): void {
     if (this.#willRead || this.#unread.length === 0) return;
     this.#willRead = true;

@@ -11,7 +11,10 @@ import { CLUSTER_ID, type World } from './world.ts';
 
 const SUCCESSOR_ID = 'fedcba9876543210fedcba9876543210';
 
-/** Writes a successor's books and log on the survivor's machine, in the order of `evenkeel promote`. */
+/**
+ * Completes a simulated disaster promotion: writes the new cluster's SQLite books and then its log
+ * on the surviving host, in the same order as `evenkeel promote`.
+ */
 export function foundSuccessor(world: World, survivor: Survivor, cut: Cut, done: () => void): void {
   const { self, units } = survivor;
   const entry = successionEntry(survivor, {

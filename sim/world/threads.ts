@@ -6,14 +6,18 @@ import { Work } from './work.ts';
 export interface ThreadsOptions {
   readonly costs: Costs;
   readonly cores: Cores;
-  /** The run's hash takes these numbers for the events of the two threads. */
+  /** Labels of the two threads' events in the run hash, which fingerprints a simulation. */
   readonly whats: { readonly turn: number; readonly books: number };
-  /** Faults change these factors while the process runs. */
+  /**
+   * Slowdown factors for CPU work and SQLite commits. Faults change them while the process runs.
+   */
   readonly slowness: { readonly cpuSlowness: number; readonly booksSlowness: number };
-  /** The logic thread takes all inputs that have come. What they cost is added to `work`. */
+  /** Runs one round of the main thread on all queued inputs, and counts the work done in `work`. */
   round(inputs: readonly (() => void)[], work: Work): void;
   roundEnded(): void;
-  /** The storage thread has finished a commit, of which `done` tells the server. */
+  /**
+   * Called when the storage thread has finished a commit. Calling `done` reports it to the server.
+   */
   committed(done: () => void): void;
 }
 
@@ -23,18 +27,18 @@ interface Commit {
 }
 
 /**
- * The CPU model of one server process. Its logic thread works in rounds, each as long as its work
- * costs, and its storage thread writes the books.
+ * The CPU model of one simulated server process. Its main (logic) thread works in rounds, each of
+ * which lasts as long as its work costs. Its storage thread commits to SQLite.
  */
 export class Threads {
-  /** The round under way has done so much. */
+  /** The work counted so far in the main thread's current round. */
   work = new Work();
   readonly #options: ThreadsOptions;
   readonly #logic: EventLoop<() => void>;
   readonly #storage: EventLoop<Commit>;
   #committing: Commit | null = null;
   #inRound = false;
-  /** Messages leave when the round ends. */
+  /** Outputs of the current round, which are released when its CPU time has elapsed. */
   #leaving: (() => void)[] = [];
   #hasTick = false;
 
@@ -61,17 +65,17 @@ export class Threads {
     return this.#logic.isIdle;
   }
 
-  /** The logic thread takes the input in its next round. */
+  /** Queues an input for the main thread's next round. */
   push(input: () => void): void {
     this.#logic.push(input);
   }
 
-  /** Asks for a round, unless one is under way. */
+  /** Schedules a round of the main thread, unless it is called from within one. */
   wake(): void {
     if (!this.#inRound) this.push(() => {});
   }
 
-  /** Ticks that come due while the thread is busy reach `run` as one input. */
+  /** Queues a timer tick. Ticks that fall due before it runs are coalesced with it. */
   tick(run: () => void): void {
     if (this.#hasTick) return;
     this.#hasTick = true;
@@ -85,13 +89,16 @@ export class Threads {
     this.atRoundEnd(() => this.#storage.push({ bytes, done }));
   }
 
-  /** What is said or begun now leaves when the thread has come to the end of its round. */
+  /**
+   * Defers an output until the current round's CPU time has elapsed. Outside a round it runs at
+   * once.
+   */
   atRoundEnd(leave: () => void): void {
     if (this.#inRound) this.#leaving.push(leave);
     else leave();
   }
 
-  /** The process stands still until `release`. */
+  /** Pauses both threads until `release`. */
   hold(): void {
     this.#logic.hold();
     this.#storage.hold();

@@ -6,22 +6,31 @@ import {
 } from '../../server/core/topology.ts';
 
 /**
- * The name has the servers in hz1, hz2 and sh1. In 2-2-1 the servers 1 and 2 are in hz1, 3 and 4 in
- * hz2, and 5 in sh1. Five rooms have sh2 and sz1 too.
+ * A built-in topology, named by its servers per zone in the order hz1, hz2, sh1, sh2, sz1. In
+ * `2-2-1`, servers 1 and 2 are in hz1, 3 and 4 in hz2, and 5 in sh1.
  */
 export type TopologyName = '1-1-1' | '2-2-1' | '3-3-3' | typeof FIVE_ROOMS;
+/** The topology with 5 zones in 3 cities, and one server in each zone. */
 export const FIVE_ROOMS = '1-1-1-1-1';
+/** Leader weights of the zones hz1, hz2 and sh1. A zone of weight 0 leads only if it has to. */
 export type WeightsName = '1:1:0' | '1:1:1';
 
-/** Somebody's own cluster, which a plan may have in place of a topology's name. */
+/**
+ * A cluster's zones, servers and timing, spelled out. A plan may have it instead of a built-in
+ * topology's name.
+ */
 export interface Cluster {
   readonly zones: readonly Zone[];
   readonly servers: readonly Pick<ServerPlace, 'id' | 'zone'>[];
-  /** Zones that are not named here are 1 ms apart within a city, and 16 ms between cities. */
+  /**
+   * Round-trip times between zones. The default is 1 ms within a city, and 16 ms between cities.
+   */
   readonly roundTrips?: readonly RoundTrip[];
-  /** The timeouts, as in a server's configuration. */
+  /** Raft's timeouts, as in a server's configuration. */
   readonly consensus?: Readonly<typeof USUAL_TIMEOUTS>;
-  /** Without this the units lie where a new cluster puts them. */
+  /**
+   * Full replicas and placements of units. If unset, units go where a new cluster would put them.
+   */
   readonly layout?: Pick<Layout, 'keepers' | 'placements'>;
 }
 
@@ -38,7 +47,7 @@ export const USUAL_TIMEOUTS = {
 export interface RoundTrip {
   readonly zones: readonly [string, string];
   readonly ms: number;
-  /** Each way takes up to this much longer. */
+  /** Maximum random extra latency in each direction. */
   readonly jitterMs?: number;
 }
 
@@ -68,14 +77,14 @@ export const WEIGHTS: Readonly<Record<WeightsName, LeaderWeights>> = {
   '1:1:1': [1, 1, 1],
 };
 
-/** Two zones are in one city, and one is far away. */
+/** The 3 default zones: two in one city, and one in a distant city. */
 export const ZONES: readonly Pick<Zone, 'name' | 'city'>[] = [
   { name: 'hz1', city: 'hz' },
   { name: 'hz2', city: 'hz' },
   { name: 'sh1', city: 'sh' },
 ];
 
-/** A cluster may have these zones, from the start or later. Clients stand in the first three. */
+/** All zones that a built-in topology may have or add later. Clients are in the first 3. */
 export const ALL_ZONES: typeof ZONES = [
   ...ZONES,
   { name: 'sh2', city: 'sh' },
@@ -91,7 +100,10 @@ export function citiesOf(zones: typeof ZONES): string[] {
   return [...new Set(zones.map(({ city }) => city))];
 }
 
-/** The last entry for two zones counts. */
+/**
+ * Returns the round trip between two zones: the last matching entry of `trips`, or else an assumed
+ * 1 ms within a city and 16 ms between cities.
+ */
 export function roundTripOf(
   trips: readonly RoundTrip[] | undefined,
   a: Zone,
@@ -107,17 +119,23 @@ export function pairsOfZones<T>(zones: readonly T[]): [T, T][] {
   return zones.flatMap((a, i) => zones.slice(i + 1).map((b): [T, T] => [a, b]));
 }
 
-/** The cluster is founded with these zones. */
+/** Returns the zones in which a built-in topology has servers. */
 function zonesOf(topology: TopologyName): typeof ZONES {
   return ALL_ZONES.filter(({ name }) => TOPOLOGIES[topology].some(({ zone }) => zone === name));
 }
 
-/** In 1-1-1 and 2-2-1 all units are on all servers, until an operator places them. */
+/**
+ * Whether a built-in topology starts with each unit on only some of its servers. In 1-1-1 and
+ * 2-2-1, all units are on all servers until an operator places them.
+ */
 export function isSpread(topology: TopologyName | Cluster): boolean {
   return topology === '3-3-3' || topology === FIVE_ROOMS;
 }
 
-/** A world of this topology is made with these options. Zones beyond the third lead nothing. */
+/**
+ * Returns the servers, zones and replica count for creating a `World` of a built-in topology. Zones
+ * beyond the third lead nothing.
+ */
 export function foundingOf(
   topology: TopologyName,
   weights: WeightsName,
@@ -133,7 +151,10 @@ export function foundingOf(
   };
 }
 
-/** Does the same for any numbers of servers in the zones. The first two zones lead. */
+/**
+ * Returns the servers, zones and replica count for creating a `World` with any numbers of servers
+ * per zone. The first 2 zones lead.
+ */
 export function foundingWith(serversPerZone: readonly number[]): ReturnType<typeof foundingOf> {
   const name = serversPerZone.join('-');
   if (Object.hasOwn(TOPOLOGIES, name)) return foundingOf(name as TopologyName, '1:1:0');

@@ -30,7 +30,7 @@ function append(to: number, term: number, entries: readonly Place[]): readonly P
   return [message];
 }
 
-it('to lead an entry costs once, however many peers get it, and however late', () => {
+it('a leader is charged once per entry, however many peers get it, and however late', () => {
   const led: LedEntries = new Map();
   const transfers = (frame: readonly PeerMessage[]) => {
     const work = new Work();

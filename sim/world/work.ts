@@ -6,10 +6,16 @@ import { REGISTRY_UNIT } from '../../server/core/topology.ts';
 import type { Costs } from './costs.ts';
 import { frameBytes } from './frame-size.ts';
 
-/** A leader has sent this last entry of its own in each unit. */
+/**
+ * The last entry that a server has sent as leader, by unit, so that each entry is charged only
+ * once.
+ */
 export type LedEntries = Map<number, { readonly term: number; readonly index: number }>;
 
-/** The work of a server's logic thread in a round is counted where it can be seen from outside. */
+/**
+ * Counts the work of a simulated server's main thread in one round, from its visible inputs and
+ * outputs, in order to compute the CPU time.
+ */
 export class Work {
   turns = 0;
   tickUnits = 0;
@@ -23,7 +29,7 @@ export class Work {
   entries = 0;
   flushes = 0;
 
-  /** The frame came from a peer. */
+  /** Counts the work of receiving a frame from a peer, including the log entries in it. */
   received(frame: readonly PeerMessage[]): void {
     this.#frame(frame, (_parts, transfers) => {
       this.followerTransfers += transfers;
@@ -32,8 +38,8 @@ export class Work {
   }
 
   /**
-   * The frame goes to a peer. To lead an entry is the work of once, however many peers get it, and
-   * however late, since one that comes back is sent all that it has missed.
+   * Counts the work of sending a frame to a peer. The leader's work on an entry is counted only
+   * once, however many peers receive it and however late.
    */
   sent(frame: readonly PeerMessage[], led: LedEntries): void {
     this.#frame(frame, (parts, transfers, unit, term, entry) => {
@@ -47,7 +53,7 @@ export class Work {
     });
   }
 
-  /** All of the work takes this long. */
+  /** Returns the CPU time of the counted work, in µs. */
   us({ logic }: Costs): number {
     return (
       this.turns * logic.turnUs +
@@ -85,7 +91,7 @@ export class Work {
 
 const NOTHING = { parts: 0, transfers: 0 };
 
-/** Parts and events of a ledger's entry that is a command. */
+/** Returns the numbers of sub-batches and events in a ledger command's log entry. */
 function countsOf(payload: Uint8Array): { readonly parts: number; readonly transfers: number } {
   const { subBatches, eventCount } = readEntry(new EntryUnpacker().wordsOf(payload));
   return { parts: subBatches.length, transfers: eventCount };

@@ -15,13 +15,13 @@ function loseServer1(cutFirst: boolean) {
   return until('all led by the others', () => leads(2) + leads(3) === UNITS);
 }
 
-it('a process that ends is seen to be dead by its peers, unless its lines went before', () => {
+it('peers notice that a process has ended, unless its links were cut before', () => {
   expect(loseServer1(false)).toBeLessThan(150);
   // The loss takes as long as with a server that is merely silent.
   expect(loseServer1(true)).toBeGreaterThan(300);
 });
 
-it('a peer that is still dead when the lines are back is found to be so', () => {
+it('a peer that is still dead when the links return is noticed', () => {
   const { world, until, leads } = ledWorld(2, UNITS);
   const down: number[] = [];
   world.network.cut(1, 2);
@@ -40,7 +40,7 @@ it('a peer that is still dead when the lines are back is found to be so', () => 
   expect(down).toEqual([1]);
 });
 
-it('a server whose disk has lost what it had told is never heard again, and ends', () => {
+it('a server that has lost acknowledged entries is rejected by its peers, and ends', () => {
   const { world, load, runMs, until } = ledWorld(3, UNITS);
   const disowned: number[] = [];
   world.onDisowned = (id) => disowned.push(id);
@@ -55,7 +55,7 @@ it('a server whose disk has lost what it had told is never heard again, and ends
   world.restart(2);
   until('its end', () => world.host(2).server === null);
   expect(disowned).toEqual([2]);
-  // A server whose disk has kept all is welcome.
+  // A server whose disk has lost nothing is accepted.
   world.kill(3, 'lost', () => 0);
   world.restart(3);
   runMs(500);

@@ -31,48 +31,53 @@ import {
 export interface WorldOptions {
   readonly seed: number;
   readonly units: number;
-  /** Each zone has one server if nothing is said. */
+  /** The cluster's initial servers. The default is one in each of the 3 default zones. */
   readonly servers?: readonly ServerPlace[];
-  /**
-   * These servers are not part of the cluster yet: `startLater` starts one, and a change of the
-   * cluster brings it in.
-   */
+  /** Servers that aren't members yet. `startLater` starts one, and a membership change adds it. */
   readonly later?: readonly ServerPlace[];
-  /** The cluster is founded with these zones, and not with hz1, hz2 and sh1. */
+  /** The cluster's initial zones. The default is hz1, hz2 and sh1. */
   readonly zones?: readonly Zone[];
   readonly spareUnits?: number | undefined;
-  /** With fewer copies than servers the units are spread. Without this they are on all servers. */
+  /** Replicas per unit. If unset, all units are on all servers. */
   readonly copies?: number;
-  /** The cluster is founded with these ledgers besides EUR. */
+  /** Ledgers that the cluster starts with, in addition to EUR. */
   readonly moreLedgers?: readonly LedgerDefinition[];
-  /** The weights are those of hz1, hz2 and sh1. */
+  /** Leader weights of the default zones hz1, hz2 and sh1. Ignored if `zones` is set. */
   readonly leaderWeights?: LeaderWeights;
   readonly roundTrips?: readonly RoundTrip[];
-  /** Operators would promote a server of this city, or of sh if nothing is said. */
+  /** The city whose server operators would promote after a disaster. Defaults to `sh`. */
   readonly farCity?: string;
-  /** Without costs CPU is free, and all that comes in is a turn of its own. */
+  /**
+   * The cost model for CPU and disk. Without it CPU time is free, and each input is handled at
+   * once.
+   */
   readonly costs?: Costs;
   /**
-   * All servers run on one machine of so many cores, see Cores, and share its disk. Without it each
-   * thread and disk is alone.
+   * Number of CPU cores of one machine that all servers share, along with its disk. May be a
+   * fraction. If unset, each thread has its own core and each server its own disk.
    */
   readonly sharedCores?: number;
-  /** Without a `folder` the files of the books stay until the process ends. */
+  /**
+   * Options for the replicas' SQLite files. Without a `folder`, they are kept until the simulator
+   * exits.
+   */
   readonly books?: SimulatedBooksOptions;
-  /** Only what differs from the usual settings is told. */
+  /** Overrides of the default settings, for all servers. */
   readonly server?: Partial<ServerOptions>;
-  /** Gives the settings in which one server differs from the others. */
+  /** Returns overrides of the settings for one server. */
   readonly serverOf?: (id: ServerId) => Partial<ServerOptions>;
   readonly watch?: Watcher;
   readonly log?: (timeUs: number, server: ServerId, level: string, text: string) => void;
-  /** The process of a server has ended, however it did. */
+  /** Called when a server's process dies, or closes its connections in order to exit. */
   readonly ended?: (server: ServerId) => void;
 }
 
-/** A watcher is told what all servers do, as it happens. */
+/** Observes all simulated servers as they run, so that invariants can be checked. */
 export interface Watcher {
   sent(from: ServerId, frame: readonly PeerMessage[]): void;
-  /** Null results are those of an entry that is no command. */
+  /**
+   * Called after a server has applied a unit's log entry. `results` is null unless it is a command.
+   */
   applied(
     world: World,
     server: ServerId,
@@ -80,11 +85,11 @@ export interface Watcher {
     entry: Entry,
     results: Results | null,
   ): void;
-  /** The server's process has started anew, and has read its disk back. */
+  /** Called after a server has restarted and recovered from its disk. */
   started(host: Host): void;
-  /** The server has deleted its copy of the unit. */
+  /** Called after a server has deleted its replica of a unit. */
   deleted(host: Host, unit: number): void;
-  /** The arbiter's bucket has got a new record. */
+  /** Called when a record is created in the arbiter's bucket. */
   recorded(world: World, record: ArbiterRecord): void;
 }
 
@@ -92,50 +97,58 @@ export const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 
 const JITTER_MS = 0.1;
 /**
- * When a process ends its peers find their connections closed one way later, and a new one refused
- * after two more.
+ * Number of one-way delays until peers know that a process has ended: 1 to see the connection
+ * close, and 2 more to have a new one refused.
  */
 const DOWN_SEEN_WAYS = 3;
 
-/** A world has its servers in one process, and the seed fixes all that happens. */
+/**
+ * A whole simulated cluster in one process: scheduler, network and hosts that run the production
+ * server. The seed determines everything that happens.
+ */
 export class World {
   readonly scheduler: Scheduler;
   readonly network: Network;
   readonly bucket: SimBucket;
   readonly backup: SimulatedBackup;
-  /** All threads run on these cores. */
+  /** The simulated CPU cores on which all threads run. */
   readonly cores: Cores;
   readonly farCity: string;
   readonly #options: WorldOptions;
   readonly #folder: BooksFolder;
   #hosts: readonly Host[];
-  /** After a promotion the hosts are the successor alone, and these members wait to be fenced. */
+  /** After a disaster promotion: the predecessor cluster's servers that haven't been fenced yet. */
   #former: readonly Host[] = [];
   #successor: ServerId | null = null;
   #topology: Topology;
-  /** The topology has followed the registry's log up to this entry. */
+  /** Index of the cluster registry's log entry that `#topology` was last updated from. */
   #followedIndex = 0;
-  /** Places stay known when their server is gone. */
+  /** Id and zone of every server that has ever existed, including removed ones. */
   #places: readonly ServerPlace[] = [];
-  /** What is on its way to a machine that is gone finds nobody. */
+  /**
+   * Hosts that have left the cluster. They are kept because messages to them may still be in
+   * flight.
+   */
   readonly #retired = new Map<ServerId, Host>();
   readonly #busy: Busy | null;
   readonly #members: Set<ServerId>;
-  /** The disk of these servers was told to fail, so that their process may end itself. */
+  /**
+   * Servers with an injected disk fault, whose process may therefore exit without failing the run.
+   */
   readonly #mayFail = new Set<ServerId>();
   readonly #ended: (server: ServerId) => void;
-  /** Whoever wants to know is told of each process that has ended itself. */
+  /** Called when a server's process has exited on its own, and may be restarted. */
   onEnded: (server: ServerId) => void = () => {};
   /**
-   * Peers will never hear such a server again, since what it had promised is gone. Its process has
-   * ended.
+   * Called when a server has lost durable state, so that its peers will never accept it again. Its
+   * process has ended. By default this fails the run.
    */
   onDisowned: (server: ServerId) => void = (server) => {
     throw new Error(`server ${server} is refused by its peers, and its disk was sound`);
   };
   /**
-   * A server does not listen to one that has less in its log than it had told. The text is `from
-   * to`.
+   * Pairs `"from to"` whose frames are dropped, because `from` came back with a shorter log than it
+   * had reported to `to`.
    */
   readonly #refused = new Set<string>();
 
@@ -223,37 +236,39 @@ export class World {
     });
   }
 
-  /** Machines ascend, with those that wait to be added. */
+  /** The current cluster's hosts, including those that wait to be added, in order of creation. */
   get hosts(): readonly Host[] {
     return this.#hosts;
   }
 
-  /** The promoted server, or null. */
+  /** The server that a disaster promotion has made a new cluster, or null. */
   get successor(): ServerId | null {
     return this.#successor;
   }
 
-  /** These servers of the cluster before a promotion don't know yet that they are superseded. */
+  /** After a disaster promotion: the predecessor cluster's servers that don't know of it yet. */
   get former(): readonly Host[] {
     return this.#former;
   }
 
-  /** Faults meet the former servers too. */
+  /**
+   * All hosts that faults can affect: those of the current cluster and of its unfenced predecessor.
+   */
   get machines(): readonly Host[] {
     return [...this.#hosts, ...this.#former];
   }
 
-  /** The topology follows all changes of the cluster. */
+  /** The cluster's topology, as updated by `changed` and `followRegistry`. */
   get topology(): Topology {
     return this.#topology;
   }
 
-  /** Places are those of all servers that there ever were. */
+  /** Id and zone of every server that has ever existed, including removed ones. */
   get places(): readonly ServerPlace[] {
     return this.#places;
   }
 
-  /** Members are part of the cluster, and should run. */
+  /** The hosts that belong to the cluster, and so should be running. */
   get members(): readonly Host[] {
     return this.#hosts.filter(({ id }) => this.#members.has(id));
   }
@@ -273,13 +288,16 @@ export class World {
     this.host(id).start();
   }
 
-  /** The server, which is down, has founded a successor. The other servers go on among themselves. */
+  /**
+   * Records that the stopped server `id` was promoted to a new cluster. The other servers continue
+   * as the predecessor cluster.
+   */
   succeed(id: ServerId, topology: Topology): void {
     this.#successor = id;
     this.#former = this.members.filter((host) => host.id !== id);
     for (const host of this.#hosts) if (host.id !== id) this.#retired.set(host.id, host);
     this.#hosts = [this.host(id)];
-    // Clients and former servers still stand in the other zones.
+    // Keep the other zones, because clients and the predecessor's servers are still there.
     const zones = this.#topology.zones.map(
       (zone) =>
         topology.zones.find(({ name }) => name === zone.name) ?? { ...zone, leaderWeight: 0 },
@@ -287,7 +305,10 @@ export class World {
     this.#topology = { ...topology, zones };
   }
 
-  /** The successor answers a former server with its notice, as server/node does, and that one ends. */
+  /**
+   * Handles a frame between the predecessor cluster and the promoted server. As in production, the
+   * promoted server replies with a notice that fences the sender.
+   */
   #heardFormer(from: ServerId, to: ServerId): void {
     if (to !== this.#successor || this.host(to).server === null) return;
     this.scheduler.after(this.#link(to, from).delayUs, `server ${from} is told`, () => {
@@ -295,7 +316,7 @@ export class World {
     });
   }
 
-  /** A former server has learnt that it is superseded. It ends, and never starts again. */
+  /** Fences a server that has learnt of a disaster promotion: it exits, and never restarts. */
   #fence(id: ServerId): void {
     this.#members.delete(id);
     this.#former = this.#former.filter((host) => host.id !== id);
@@ -310,7 +331,7 @@ export class World {
     return this.machines.filter((peer) => peer.id !== id && !this.#areApart(id, peer.id));
   }
 
-  /** Peers find out a little later that the process has ended. */
+  /** Cuts a server's power. Its peers notice the closed connections a little later. */
   kill(id: ServerId, booksInFlight: 'lost' | 'kept' = 'lost', choose?: Choose): void {
     const host = this.host(id);
     const isConnected = host.server !== null;
@@ -318,7 +339,7 @@ export class World {
     if (isConnected) this.#processEnded(id);
   }
 
-  /** The process has ended itself, and its machine goes on. */
+  /** Ends a server's process while its machine keeps running. */
   #die(id: ServerId): void {
     const host = this.host(id);
     const isConnected = host.server !== null;
@@ -337,9 +358,7 @@ export class World {
     }
   }
 
-  /**
-   * The process closes its connections before it ends in order, so that it is gone to all others.
-   */
+  /** Closes a server's connections before a graceful exit, so that its peers see it as down. */
   disconnect(id: ServerId): void {
     this.host(id).disconnect();
     this.#processEnded(id);
@@ -357,7 +376,10 @@ export class World {
     for (const peer of this.#peersOf(id)) this.#greet(id, peer.id);
   }
 
-  /** A release that is too old says so, and its operator puts the newer one back. */
+  /**
+   * Whether `error` says that the server's release is too old for the cluster. If so, logs it and
+   * reinstalls the current release, as an operator would.
+   */
   #isTooOld(id: ServerId, error: unknown): boolean {
     if (!isReleaseTooOld(error)) return false;
     this.#options.log?.(this.scheduler.nowUs, id, 'error', error.message);
@@ -366,7 +388,8 @@ export class World {
   }
 
   /**
-   * The machine is to take the place of another, under an id that nobody had. It is not started.
+   * Creates a host in `zone` with an unused server id, without starting it. Returns its id and
+   * addresses.
    */
   addHost(zone: string): Required<Omit<ServerPlace, 'certName'>> {
     const id = 1 + Math.max(...this.#places.map((place) => place.id));
@@ -378,16 +401,16 @@ export class World {
     };
     const servers = [...this.#topology.servers, place];
     this.#places = [...this.#places, place];
-    // No configuration tells where units live.
+    // A server's configuration doesn't include the placement of units.
     const { layout: _, ...configured } = this.#topology;
     const host = this.#host(place, { ...configured, servers }, []);
-    // Units may have gone over to the rules of this release by now.
+    // The cluster version may have been raised to this release's by now.
     host.release = RELEASE;
     this.#hosts = [...this.#hosts, host];
     return place;
   }
 
-  /** The machine is gone, with its disk. */
+  /** Removes a stopped host from the cluster for good. */
   retire(id: ServerId): void {
     const host = this.host(id);
     if (host.isRunning) throw new Error(`server ${id} is running`);
@@ -396,7 +419,10 @@ export class World {
     this.#members.delete(id);
   }
 
-  /** The registry has taken a change of the cluster. */
+  /**
+   * Updates `topology` with a change that the cluster has accepted. Repeating a change of
+   * membership has no effect.
+   */
   changed(change: ClusterChange): void {
     const { servers } = this.#topology;
     const has = (server: ServerId) => servers.some(({ id }) => id === server);
@@ -406,8 +432,8 @@ export class World {
   }
 
   /**
-   * Takes the topology from the server that has applied most of the registry's log, for the registry
-   * moves copies by itself. Zones that were removed stay, since machines may still stand there.
+   * Updates `topology` from the most up-to-date replica of the cluster registry, which also moves
+   * replicas on its own. Removed zones are kept, because hosts may still be in them.
    */
   followRegistry(): void {
     if (this.#successor !== null) return;
@@ -424,24 +450,32 @@ export class World {
     }
   }
 
-  /** The registry has taken another zone, in which machines may stand from now on. */
+  /**
+   * Adds a zone that the cluster has accepted to `topology`, so that hosts can be created in it.
+   */
   addZone(zone: Zone): void {
     const others = this.#topology.zones.filter(({ name }) => name !== zone.name);
     this.#topology = { ...this.#topology, zones: [...others, zone] };
   }
 
-  /** The server's disk does it wrong, so until the next start its process may end itself. */
+  /**
+   * Allows the server's process to exit, until its next restart, without failing the run. Call it
+   * when injecting a disk fault.
+   */
   mayFail(id: ServerId): void {
     this.#mayFail.add(id);
   }
 
-  /** The server's next sync fails, so that it ends itself. */
+  /** Makes the server's next sync fail, so that its process exits. */
   failNextSync(id: ServerId): void {
     this.#mayFail.add(id);
     this.host(id).failNextSync();
   }
 
-  /** Both ends find a new connection between them, or that the other has no process. */
+  /**
+   * Simulates a reconnection: each of the two servers learns that the other is reachable again, or
+   * down.
+   */
   reconnect(a: ServerId, b: ServerId): void {
     if (this.#areApart(a, b)) return;
     for (const [from, to] of [[a, b] as const, [b, a] as const]) {
@@ -452,8 +486,9 @@ export class World {
   }
 
   /**
-   * A server whose log is shorter than it had told has lost what it had promised. Its process is
-   * told so, and ends, as server/node does before it takes a peer's messages.
+   * Simulates the peer handshake. If server `id` has a shorter log than it once reported to the
+   * peer, it has lost acknowledged entries: the peer refuses it, and its process ends, as in
+   * production.
    */
   #greet(id: ServerId, peerId: ServerId): void {
     const { server } = this.host(id);
@@ -472,7 +507,10 @@ export class World {
     });
   }
 
-  /** Where no line leads there a dead process is as silent as a living one. */
+  /**
+   * Whether the link is cut in either direction. Neither server can then notice that the other has
+   * died.
+   */
   #isCut(a: ServerId, b: ServerId): boolean {
     return this.network.faults(a, b).cut || this.network.faults(b, a).cut;
   }
@@ -486,7 +524,7 @@ export class World {
     return { delayUs: Math.round(ms * 500), jitterUs: Math.round(jitterMs * 1_000) };
   }
 
-  /** The time of one way from a client in this zone. */
+  /** Returns the one-way latency from a client in zone `from` to server `to`. */
   delayUs(from: Zone, to: ServerId): number {
     return Math.round(roundTripOf(this.#options.roundTrips, from, this.#zone(to)).ms * 500);
   }

@@ -2,12 +2,12 @@ import type { Plan } from '../../sim/plan/plan.ts';
 import { judgedBy, reportOf } from '../../sim/report/report.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 
-/** The outcome of a run. */
+/** The outcome of simulating one plan, as a child process sends it to its parent. */
 export interface PlanResult {
   readonly plan: Plan;
-  /** The checks that failed. There are none if all is well. */
+  /** The checks that failed. Empty if the run passed. */
   readonly failed: readonly FailedCheck[];
-  /** What to change, if a bound was missed. */
+  /** Advice on what to change in the cluster, if the run missed a bound. */
   readonly advice?: string | null;
   readonly simulatedMs: number;
   readonly requests: number;
@@ -19,10 +19,10 @@ export interface FailedCheck {
   readonly text: string;
 }
 
-// This process is a child of `drill swarm` and `drill all`. It gets one plan after the other, and
-// answers each.
+// This file is the child process of `drill swarm` and `drill all`. It receives one plan at a time,
+// and replies with its result.
 process.on('message', (plan: Plan) => process.send!(run(plan)));
-// The process ends with its parent.
+// Exit with the parent.
 process.on('disconnect', () => process.exit());
 
 function run(plan: Plan): PlanResult {

@@ -5,10 +5,13 @@ import type { Plan } from '../../sim/plan/plan.ts';
 import { InterruptedError } from '../terminal/exit.ts';
 import type { PlanResult } from './plan-child.ts';
 
-/** A run that takes longer will never end. */
+/** Wall-clock limit for simulating one plan. A run that takes longer counts as hung. */
 const RUN_MS_MAX = 600_000;
 
-/** Runs plans in `jobs` child processes. `take` gets each result as it comes. */
+/**
+ * Simulates plans in `jobs` child processes, and calls `onResult` as each finishes. A child that
+ * crashes or hangs yields a failed result.
+ */
 export async function runPlans(
   plans: Iterable<Plan>,
   jobs: number,
@@ -30,7 +33,7 @@ export async function runPlans(
         if (result === null) child = null;
       }
     } catch (error) {
-      // The other workers must not go on by themselves, or the process would never end.
+      // Stop the other workers too, or the process would never exit.
       failure.abort(error);
     } finally {
       child?.kill('SIGKILL');
@@ -40,7 +43,10 @@ export async function runPlans(
   failure.signal.throwIfAborted();
 }
 
-/** Gives null if the child ended, or had to be ended. */
+/**
+ * Simulates one plan in a child process. Returns null if the child died, or was killed for taking
+ * too long.
+ */
 async function runIn(
   child: ChildProcess,
   plan: Plan,
@@ -50,7 +56,7 @@ async function runIn(
   const exit = new AbortController();
   const exited = () => exit.abort();
   child.once('exit', exited);
-  // Sending fails only if the child is ending, and its end tells why.
+  // Ignore send errors: they occur only if the child is exiting, and its exit reports why.
   child.send(plan, () => {});
   try {
     const [result] = (await once(child, 'message', {
@@ -59,7 +65,7 @@ async function runIn(
     return result;
   } catch {
     signal.throwIfAborted();
-    // Ctrl-C may end the child before this process hears of it. The plan has not failed.
+    // Ctrl-C may end the child before this process gets the signal. The plan has not failed.
     if (child.signalCode === 'SIGINT') throw new InterruptedError('SIGINT');
     child.kill('SIGKILL');
     return null;

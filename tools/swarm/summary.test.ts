@@ -11,7 +11,7 @@ const RESULT: PlanResult = {
   coverage: { 'leader changed': 3, 'books copied': 0 },
 };
 
-it('a swarm tells what failed, and how often each rare path was reached: never is told too', () => {
+it('a swarm reports what failed, and how often each rare path was taken, even if never', () => {
   const failed = [{ check: 'money kept', text: 'unit 1' }];
   const other = {
     ...RESULT,
@@ -34,7 +34,7 @@ it('a swarm tells what failed, and how often each rare path was reached: never i
   expect(summaryText(summary)).toMatch(/books copied +0 +0/);
 });
 
-it('a seed whose faults all came to nothing has not failed, but is told', () => {
+it('a seed whose faults had no effect has not failed, but is listed', () => {
   const idle = { ...RESULT, failed: [{ check: 'faults that took effect', text: '0' }] };
   const summary = summaryOf([RESULT, idle], 5, 9);
   expect(summary).toMatchObject({ failed: [], without_effect: [5] });

@@ -2,17 +2,17 @@ import { FAULTS_TOOK_EFFECT } from '../../sim/report/verdict.ts';
 import { table } from '../terminal/show.ts';
 import type { PlanResult } from './plan-child.ts';
 
-/** `drill swarm --json` prints this. */
+/** The totals of a swarm of random simulations, as `drill swarm --json` prints them. */
 export interface SwarmSummary {
   readonly from: number;
   readonly seeds: number;
   readonly failed: readonly { readonly seed: number; readonly check: string }[];
-  /** No fault took effect under these seeds, so they have shown nothing. */
+  /** The seeds in whose runs no fault took effect, so that they tested nothing. */
   readonly without_effect: readonly number[];
   readonly seconds: number;
   readonly simulated_seconds: number;
   readonly requests: number;
-  /** Tells how often each rare path was reached, and in how many seeds. */
+  /** For each rare code path: how often it was taken, and in how many seeds. */
   readonly coverage: readonly {
     readonly path: string;
     readonly times: number;
@@ -50,7 +50,10 @@ export function summaryOf(
   };
 }
 
-/** A run in which no fault took effect has not failed: the plan was drawn that way. */
+/**
+ * Whether a random run has found a problem. A run in which merely no fault took effect doesn't
+ * count.
+ */
 export function hasFailed({ failed }: PlanResult): boolean {
   return failed.some(({ check }) => check !== FAULTS_TOOK_EFFECT);
 }

@@ -2,18 +2,18 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { Fault, FaultKind } from '../faults.ts';
 import type { Link } from '../targets.ts';
 
-/** A fault is active while it lasts. */
+/** A fault that has started and not yet ended, with its target resolved. */
 export interface ActiveFault {
   readonly what: Fault;
-  /** A fault meets the servers that it is at, or those at either end of its links. */
+  /** The servers that the fault affects. For a network fault: those at either end of its links. */
   readonly servers: readonly ServerId[];
-  /** Only faults of links have some here. */
+  /** The directed links that a network fault affects. Empty for other faults. */
   readonly links: readonly Link[];
 }
 
 type FaultOf<Kind extends FaultKind> = Extract<Fault, { kind: Kind }>;
 
-/** Finds the faults of one kind that are at a server now. */
+/** Returns the active faults of one kind that affect a server. */
 export function activeAt<Kind extends FaultKind>(
   active: readonly ActiveFault[],
   server: ServerId,

@@ -8,13 +8,13 @@ import type { TimedFault } from '../plan.ts';
 import { PlanFaults } from './apply.ts';
 
 /**
- * Whether a fault meets anything is a matter of the moment, so the seed is always the same. Swarms
- * draw others.
+ * Whether a fault takes effect depends on timing, so these tests use a fixed seed. The swarm tries
+ * other seeds.
  */
 const SEED = 1;
 const SECOND_US = 1_000_000;
 
-/** The faults happen to a cluster under a light load, and then all must be whole again. */
+/** Injects the faults into a cluster under a light load, and asserts that it recovers. */
 function live(faults: readonly TimedFault[], runMs: number, units = 2, seed = SEED) {
   const lines: string[] = [];
   const world = new World({
@@ -48,7 +48,7 @@ function live(faults: readonly TimedFault[], runMs: number, units = 2, seed = SE
 
 const CITY = { from: { zone: 'hz1' }, to: { zone: 'hz2' } } as const;
 
-/** The faults come one after the other, each on its own for a while. */
+/** Schedules the faults one after another, without overlap. */
 function inTurn(kinds: readonly Fault[], eachMs: number): TimedFault[] {
   return kinds.map((what, i) => ({ atMs: i * eachMs, forMs: eachMs / 2, what }));
 }
@@ -95,8 +95,8 @@ describe('faults of a plan', () => {
       ],
     ],
   ];
-  it.each(cases)('%s do what they say, and leave a whole cluster', (_name, kinds) => {
-    // Books are folded twice a second.
+  it.each(cases)('%s take effect, and leave a healthy cluster', (_name, kinds) => {
+    // Write-back happens twice a second.
     const eachMs = kinds.some(({ kind }) => kind === 'slow books') ? 1_400 : 400;
     const { planned } = live(inTurn(kinds, eachMs), kinds.length * eachMs);
     expect(planned.seen.map(({ text, bit }) => `${bit} ${text}`)).toEqual(
@@ -105,13 +105,13 @@ describe('faults of a plan', () => {
     expect(planned.seen).toHaveLength(kinds.length);
   });
 
-  it('that still go on when the load ends are ended then', () => {
+  it('that are still active when the load ends are ended then', () => {
     const what = { kind: 'crash', at: { server: 1 } } as const;
     const { planned } = live([{ atMs: 200, forMs: null, what }], 1_500);
     expect(planned.seen).toMatchObject([{ atMs: 200, endedMs: 1_500 }]);
   });
 
-  it('that wipe a disk bring a new server in its place, with all that it had', () => {
+  it('that wipe a disk get the server replaced by one with all its data', () => {
     const { world, planned, before } = live(
       [{ atMs: 200, forMs: 500, what: { kind: 'wipe', at: { server: 2 } } }],
       2_000,
@@ -128,11 +128,11 @@ describe('faults of a plan', () => {
     expect(planned.seen[0]).toMatchObject({ bit: true, endedMs: 700 });
   });
 
-  it('that hit a zone with a lost server and its successor hit the successor once', () => {
+  it('that hit a zone with a lost server and its replacement hit the replacement once', () => {
     const { planned } = live(
       [
         { atMs: 0, forMs: null, what: { kind: 'balance' } },
-        // With this order the world learns of the layout, so a successor comes before the removal.
+        // This command makes the layout known, so the replacement is added before the removal.
         { atMs: 900, forMs: null, what: { kind: 'balance' } },
         { atMs: 1_000, forMs: 500, what: { kind: 'wipe', at: { server: 2 } } },
         { atMs: 1_501, forMs: 200, what: { kind: 'crash', at: { zone: 'hz2' } } },
@@ -142,10 +142,10 @@ describe('faults of a plan', () => {
     expect(planned.seen[3]!.text).toBe('crash at zone hz2 (server 4)');
   });
 
-  // With the second seed the server's peers have not yet heard of what it lost, and only a leader
-  // that counted it shows it.
+  // With the second seed, the peers don't know yet of the entries that the server lost. Only a
+  // leader that counted its acknowledgement detects the loss.
   it.each([2, 222_166_237_218_914 >>> 0])(
-    'that take back what a disk had promised leave a server that fetches it, or is replaced (seed %i)',
+    'that destroy synced writes leave a server that fetches them again, or is replaced (seed %i)',
     (seed) => {
       const { world, planned, lines } = live(
         [
@@ -163,7 +163,7 @@ describe('faults of a plan', () => {
     },
   );
 
-  it('that damage a log show when it is read, and its server fetches what is lost', () => {
+  it('that damage a log take effect when it is read, and the server fetches what it lost', () => {
     const at = { server: 2 };
     const damage: Fault[] = [
       { kind: 'bit rot', at, places: 8 },
@@ -186,7 +186,7 @@ describe('faults of a plan', () => {
     }
   });
 
-  it('that have met nothing say so', () => {
+  it('that affected nothing are recorded as having no effect', () => {
     const at = { server: 3 };
     const { planned } = live(
       [

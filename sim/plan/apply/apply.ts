@@ -19,27 +19,34 @@ import { Processes } from './processes.ts';
 import { Promotion } from './promotion.ts';
 import { Zones } from './zones.ts';
 
-/** A check takes days, so damaged books are mostly left to requests until the faults end. */
+/**
+ * Probability that background integrity checks start right after SQLite pages are corrupted, rather
+ * than when the faults end. A real check takes days, so mostly requests should meet the corruption
+ * first.
+ */
 const EARLY_CHECK_SHARE = 0.2;
 
 interface Begun extends ActiveFault {
   readonly atMs: number;
   readonly unitsHit: readonly number[];
   endedMs: number | null;
-  /** The fault has ended so many processes. An order counts 1 here once it was taken. */
+  /** Number of processes that the fault has ended. For a command: 1 once it was accepted. */
   ended: number;
-  /** This much of what the fault does had been done before it began. */
+  /**
+   * The fault's effect counter when it started. The fault took effect if the counter has risen
+   * since.
+   */
   countBefore: number;
   /**
-   * The count stood here when the fault ended. It is null while what the fault does goes on, or may
-   * still show.
+   * The fault's effect counter when it ended. Null while the fault lasts, or while its damage may
+   * still be found.
    */
   countAtEnd: number | null;
 }
 
 /**
- * Makes a plan's faults happen to a world. What holds at a place is derived anew from all faults
- * that are active there whenever one begins or ends, so that they may overlap in any way.
+ * Injects a plan's faults into a simulated cluster. Whenever a fault starts or ends, the state of
+ * every link and host is recomputed from all active faults, so that faults may overlap in any way.
  */
 export class PlanFaults {
   readonly promotion: Promotion;
@@ -70,7 +77,9 @@ export class PlanFaults {
     this.#orders = new Orders(world, 'order');
   }
 
-  /** Times count from now. Faults that begin at one time do so in the order of the plan. */
+  /**
+   * Schedules all faults, with their times counted from now. Simultaneous ones start in plan order.
+   */
   schedule(): void {
     this.#startUs = this.#world.scheduler.nowUs;
     const times = [...new Set(this.#faults.map(({ atMs }) => atMs))].sort((a, b) => a - b);
@@ -82,7 +91,9 @@ export class PlanFaults {
     }
   }
 
-  /** Ends all faults, those to come too, so that every server runs and every link is whole. */
+  /**
+   * Ends all active faults and cancels future ones, so that all servers restart and all links work.
+   */
   heal(): void {
     this.#isHealed = true;
     if (this.#begun.some(({ what }) => what.kind === 'corrupt books')) this.#beginChecks();
@@ -97,14 +108,14 @@ export class PlanFaults {
   }
 
   /**
-   * Operators have done what there was to do when nothing is drained any more and every lost server
-   * was replaced.
+   * Whether the simulated operators are done: no zone is drained, and every lost server is
+   * replaced.
    */
   get isSettled(): boolean {
     return this.#zones.isDone && this.#processes.replacements.isDone;
   }
 
-  /** Faults stand here in the order in which they have begun. */
+  /** The records of the faults that have started, in the order in which they started. */
   get seen(): FaultSeen[] {
     return this.#begun.map((fault) => ({
       atMs: fault.atMs,
@@ -125,7 +136,7 @@ export class PlanFaults {
     const { replacements } = this.#processes;
     const now = (id: ServerId) => replacements.successorOf(id);
     const links = this.#linksOf(what).map(({ from, to }) => ({ from: now(from), to: now(to) }));
-    // A lost server and its successor may both be meant, and are one server now.
+    // The target may include both a lost server and its replacement, which are now one server.
     const servers = [...new Set(this.#serversOf(what).map(now))];
     const fault: Begun = {
       what,
@@ -172,7 +183,7 @@ export class PlanFaults {
     reconnect(this.#world, fault);
   }
 
-  /** Some faults are done once, or by processes, and derived from nothing. */
+  /** Performs the one-time action at a fault's start, such as a crash or a bit flip. */
   #act(fault: Begun): void {
     const { what, servers } = fault;
     if (isOrder(what) || what.kind === 'archive') {
@@ -236,7 +247,10 @@ export class PlanFaults {
       host.checksBooks ||= [...host.books.values()].some(({ isDamaged }) => isDamaged);
   }
 
-  /** With a release the server is started as that one when the fault ends. */
+  /**
+   * Stops the fault's servers gracefully. If `release` is given, they later restart as that
+   * release.
+   */
   #stop(fault: Begun, release?: Release): void {
     for (const id of fault.servers) {
       if (release !== undefined) this.#world.host(id).release = release;
@@ -253,6 +267,9 @@ export class PlanFaults {
     }
   }
 
+  /**
+   * Recomputes the state of all links, hosts, processes and drained zones from the active faults.
+   */
   #derive(): void {
     setLinks(this.#world, this.#active);
     setHosts(this.#world, this.#active);
@@ -264,7 +281,10 @@ export class PlanFaults {
     this.#zones.want(zones);
   }
 
-  /** Tells how often what the fault does was done so far, at the places that it meets. */
+  /**
+   * Returns a fault's effect counter, such as the frames dropped on its links. It includes effects
+   * from before the fault started.
+   */
   #count(fault: Begun): number {
     if (fault.what.kind === 'promote') return Number(this.promotion.state === 'ended');
     if (fault.countAtEnd !== null) return fault.countAtEnd;
@@ -277,7 +297,7 @@ export class PlanFaults {
       return sum(servers.map((id) => this.#world.bucket.met.get(id) ?? 0));
     const ofHost = countOfHost(what) ?? countOfDamage(what);
     if (ofHost !== null) return sum(servers.map((id) => ofHost(this.#world.host(id))));
-    // A zone that leads nothing has nothing to give away.
+    // Draining a zone that leads nothing has no effect.
     if (what.kind === 'drain')
       return fault.unitsHit.length > 0 ? (this.#zones.drains.get(what.zone) ?? 0) : 0;
     return fault.ended;

@@ -11,21 +11,30 @@ import { farHost } from './promotion.ts';
 
 const LOOK_US = 10_000;
 const AGAIN_US = 100_000;
-/** A holder gives so many records a look, so that faults fall into cuts. */
+/**
+ * Audit records that a backup reads from a replica per poll. It is small, so that faults hit
+ * backups in progress.
+ */
 const RECORDS_A_LOOK = 16;
 
-/** Carries out a plan's `archive`: a cut, its base, and after a while its horizon. */
+/**
+ * Simulates the operator of an `archive` fault: backs up all units to a consistent cut, makes a
+ * base backup of it, and later requests the archive horizon.
+ */
 export class Archiving {
-  /** So often a cut went on with another holder. */
+  /** Number of times that a backup lost the replica that it was reading from. */
   #holdersLost = 0;
   readonly #world: World;
   readonly #random: Random;
   readonly #isFarOnly: boolean;
   readonly #holders = new Map<number, { readonly host: Host; readonly process: number }>();
-  /** Cuts are made one after the other. */
+  /** Whether a backup is in progress. Only one runs at a time. */
   #isCutting = false;
 
-  /** A promotion may lose rows that are seconds old, but none that the far server's books have. */
+  /**
+   * With `mayPromote`, backups read only from the far city's server. A disaster promotion may lose
+   * rows that are seconds old, but none that this server has stored.
+   */
   constructor(world: World, seed: number, mayPromote: boolean) {
     this.#world = world;
     this.#random = new Random(seed, 'holders');
@@ -58,7 +67,9 @@ export class Archiving {
     look();
   }
 
-  /** A run without a base has none of these paths. */
+  /**
+   * Returns how often each rare path of archiving was taken, or nothing if no base backup was made.
+   */
   coverage({ status, archived }: Requests): Record<string, number> {
     const { horizons } = this.#world.backup;
     if (horizons.length === 0) return {};
@@ -90,13 +101,16 @@ export class Archiving {
       holder = { host, process: host.epoch };
       this.#holders.set(unit, holder);
     }
-    // A holder that lags, or has no books yet, is not waited for.
+    // Don't wait for a replica that lags or has no books yet.
     const books = holder.host.books.get(unit);
     if (!books?.unlessCorrupt(() => world.backup.of(unit).take(books.tables, RECORDS_A_LOOK)))
       this.#holders.delete(unit);
   }
 
-  /** The registry takes a horizon once, however often it is asked. */
+  /**
+   * Requests an archive horizon through random servers, until it is accepted or no longer wanted.
+   * The request is idempotent.
+   */
   #ask(horizon: ClusterHorizon, giver: Giver): void {
     if (!giver.isWanted()) return;
     const { backup, members, scheduler } = this.#world;

@@ -7,8 +7,8 @@ import type { Random } from '../../world/random.ts';
 const TRIES = 200;
 
 /**
- * Flips bits in what the log holds, and in one copy of its votes at most: with all copies gone
- * nothing tells what the server has promised, and it must be replaced.
+ * Flips up to `flips` bits in the log's written bytes. At most one stored copy of the Raft votes is
+ * hit, because a server that loses all of them doesn't know how it voted, and must be replaced.
  */
 export function rot(disk: SimDisk, places: number, random: Random): void {
   for (let i = 0; i < places; i += 1) {
@@ -23,7 +23,7 @@ export function rot(disk: SimDisk, places: number, random: Random): void {
   }
 }
 
-/** The next write goes to a block of a segment, whatever it was meant for. */
+/** Redirects the disk's next write to a random block of a log segment. */
 export function misdirect(disk: SimDisk, random: Random): void {
   const name = segmentOf(disk, random);
   if (name === null) return;
@@ -31,7 +31,7 @@ export function misdirect(disk: SimDisk, random: Random): void {
   disk.misdirectNextWrite(name, block * BLOCK_BYTES, true);
 }
 
-/** Damages so many pages, each in the books of any unit. */
+/** Damages `pages` pages, each in the SQLite files of a random unit on the host. */
 export function damageBooks({ books }: Host, pages: number, random: Random): void {
   const all = [...books.values()];
   for (let i = 0; i < pages && all.length > 0; i += 1) {
@@ -46,7 +46,7 @@ function segmentOf(disk: SimDisk, random: Random): string | null {
   return names[random.below(names.length)] ?? null;
 }
 
-/** Looks for a place where something is written. Null means that none was found. */
+/** Returns the offset of a random non-zero byte in [from, to), or null if none was found. */
 function usedByte(bytes: Uint8Array, from: number, to: number, random: Random): number | null {
   for (let i = 0; i < TRIES && from < to; i += 1) {
     const offset = from + random.below(to - from);

@@ -3,16 +3,19 @@ import type { World } from '../../world/world.ts';
 import type { Fault } from '../faults.ts';
 import { type ActiveFault, activeAt, product, sum } from './active.ts';
 
-/** A full disk has less than half of the reserve left, so that the server takes no more entries. */
+/**
+ * Free space on a "full" disk: less than half of the server's reserve, so that it accepts no more
+ * entries.
+ */
 const FULL_FREE_BYTES = 3 << 20;
 
 /**
- * An operation that has begun ends with its slowness, though the fault is over. With more it would
- * count as stalled.
+ * Cap on the combined slowdown factor. An operation that has started stays slow after the fault
+ * ends, so a larger factor would amount to a stall.
  */
 const SLOWNESS_MAX = 2_000;
 
-/** Derives each machine's disk, books, clocks and pauses from all faults together. */
+/** Sets each host's disk, CPU, clock, pause and arbiter faults from all active faults. */
 export function setHosts(world: World, active: readonly ActiveFault[]): void {
   for (const host of world.machines) {
     const here = active.filter(({ servers }) => servers.includes(host.id));
@@ -58,8 +61,8 @@ function fill({ disk }: Host): void {
 }
 
 /**
- * The count shows that a fault has met something on its machine. Null means that the fault is none
- * of these.
+ * Returns the getter of the host's counter that rises when this fault takes effect, or null if its
+ * kind has no such counter.
  */
 export function countOfHost(what: Fault): ((host: Host) => number) | null {
   switch (what.kind) {
@@ -86,7 +89,11 @@ export function countOfHost(what: Fault): ((host: Host) => number) | null {
   }
 }
 
-/** The count shows damage, which is seen later than it was done, when the bytes are needed. */
+/**
+ * Returns the getter of the host's counter that rises when a fault's corruption is met, or null if
+ * the fault corrupts nothing. That happens only when the bytes are needed, possibly after the fault
+ * has ended.
+ */
 export function countOfDamage({ kind }: Fault): ((host: Host) => number) | null {
   switch (kind) {
     case 'lying disk':

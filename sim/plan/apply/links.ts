@@ -4,7 +4,7 @@ import type { Fault } from '../faults.ts';
 import type { Link } from '../targets.ts';
 import type { ActiveFault } from './active.ts';
 
-/** Derives each direction of each link from all faults together. */
+/** Sets the faults of each direction of each network link from all active faults. */
 export function setLinks(world: World, active: readonly ActiveFault[]): void {
   for (const { id: from } of world.machines) {
     for (const { id: to } of world.machines) {
@@ -17,8 +17,8 @@ export function setLinks(world: World, active: readonly ActiveFault[]): void {
 }
 
 /**
- * Delays add up, shares are chances that don't know of each other, and the narrowest bandwidth
- * counts.
+ * Combines the active faults on one link. Delays add up, probabilities are independent, and the
+ * lowest bandwidth applies.
  */
 function linkFaults(active: readonly ActiveFault[], link: Link): LinkFaults {
   let faults = SOUND_LINK;
@@ -53,6 +53,7 @@ function withFault(faults: LinkFaults, what: Fault): LinkFaults {
   }
 }
 
+/** Returns the probability that at least one of two independent events happens. */
 function either(a: number, b: number): number {
   return 1 - (1 - a) * (1 - b);
 }
@@ -61,7 +62,10 @@ function same(a: LinkFaults, b: LinkFaults): boolean {
   return (Object.keys(SOUND_LINK) as (keyof LinkFaults)[]).every((key) => a[key] === b[key]);
 }
 
-/** The count shows that a fault has met a frame. Null means that the fault is none of links. */
+/**
+ * Returns the getter of the link's counter that rises when this fault affects a frame, or null if
+ * it isn't a network fault.
+ */
 export function countOfLinks({ kind }: Fault): ((counts: LinkCounts) => number) | null {
   switch (kind) {
     case 'cut':
@@ -85,8 +89,8 @@ export function countOfLinks({ kind }: Fault): ((counts: LinkCounts) => number) 
 }
 
 /**
- * Servers whose link is whole again find new connections, unless their ends are left to find out by
- * themselves.
+ * Reconnects the servers of a `cut` fault that has ended, unless another fault still partitions
+ * them. After a `half-open` fault they must notice by themselves.
  */
 export function reconnect(world: World, ended: ActiveFault): void {
   if (ended.what.kind !== 'cut') return;

@@ -9,7 +9,7 @@ interface Page {
   readonly bytes: Uint8Array;
 }
 
-/** Damages one page of any file of the log, in any way. */
+/** Damages a random page of the log's files: flipped, zeroed, cut off, stale or overwritten. */
 export function corruptLog(disk: SimDisk, random: Random): void {
   const page = drawPage(disk, random);
   if (page !== null) damagePage(disk, page, random.pick(DAMAGES), random);
@@ -26,7 +26,7 @@ export function damagePage(disk: SimDisk, page: Page, how: Damage, random: Rando
   else file.replacePage(offset, (drawPage(disk, random) ?? page).bytes);
 }
 
-/** Lists the pages of a file that hold data. */
+/** Returns the pages of a file that aren't all zeros. */
 export function pagesOf(disk: SimDisk, name: string): Page[] {
   const file = disk.peek(name);
   const pages: Page[] = [];
@@ -37,7 +37,10 @@ export function pagesOf(disk: SimDisk, name: string): Page[] {
   return pages;
 }
 
-/** Favours the newest segment, and both ends of a file. */
+/**
+ * Picks a page to damage, favouring the newest segment and both ends of a file. Returns null if it
+ * finds none.
+ */
 function drawPage(disk: SimDisk, random: Random): Page | null {
   const names = disk.list();
   const newest = names.findLast((name) => name.endsWith('.seg'));

@@ -2,15 +2,18 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 import type { ClusterChange } from '../../../server/core/registry/cluster-change.ts';
 import type { World } from '../../world/world.ts';
 
-/** An operator who was refused, or got no answer, asks again after this. */
+/** Delay before a refused or unanswered change is retried. */
 const AGAIN_US = 500_000;
 const ANSWER_US_MAX = 2_000_000;
-/** These errors say that an earlier try, whose answer was lost, has made the change. */
+/**
+ * Error codes that mean that an earlier attempt, whose response was lost, has already made the
+ * change.
+ */
 const MADE: readonly string[] = ['member_exists', 'member_unknown'];
 
 /**
- * An operator has changes of the cluster made, one at a time, and repeats what is refused. The next
- * change is asked for anew each time, since faults come and go.
+ * A simulated operator that makes cluster changes one at a time, and retries refused ones. It calls
+ * `next` before every attempt, because the change that is needed varies as faults come and go.
  */
 export class Operator {
   readonly #world: World;
@@ -30,16 +33,17 @@ export class Operator {
     this.#made = made;
   }
 
-  /** An operator is done when no change is left to make. */
+  /** Whether no change is in progress or left to make. */
   get isDone(): boolean {
     return this.#next() === null && !this.#isAsking;
   }
 
-  /** Counts the tries in a row that have made no change. */
+  /** Number of consecutive attempts that were refused or unanswered. */
   get refusals(): number {
     return this.#refusals;
   }
 
+  /** Starts the next change, unless there is none or one is in progress. */
   step(): void {
     const change = this.#next();
     if (change === null || this.#isAsking) return;
@@ -48,7 +52,7 @@ export class Operator {
     this.#ask(change, (error) => {
       const isMade = error === null || MADE.includes(error.code);
       this.#refusals = isMade ? 0 : this.#refusals + 1;
-      // After a promotion the answer is about a cluster that nobody operates any more.
+      // After a promotion, the response concerns the predecessor cluster, which nobody operates.
       if (isMade && this.#world.successor === null) {
         this.#world.changed(change);
         this.#made(change);
@@ -60,7 +64,9 @@ export class Operator {
     });
   }
 
-  /** The answer comes once. */
+  /**
+   * Sends a change to a running server. Calls `done` exactly once, with the response or a timeout.
+   */
   #ask(change: ClusterChange, done: (error: EvenkeelError | null) => void): void {
     const { scheduler, hosts } = this.#world;
     let isOver = false;
@@ -70,7 +76,7 @@ export class Operator {
     };
     const giveUp = () => once(new EvenkeelError('no_answer', 'no answer'));
     scheduler.after(ANSWER_US_MAX, 'operator gives up', giveUp);
-    // Each try asks another server, since one that is cut off, or no member yet, never answers.
+    // Rotate through the servers, because one that is cut off or not yet a member never responds.
     const running = hosts.filter(({ server, isPaused }) => server !== null && !isPaused);
     this.#asked += 1;
     running[this.#asked % running.length]?.server?.changes.make(change, once);

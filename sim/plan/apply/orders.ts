@@ -12,34 +12,44 @@ import type { Order } from '../faults.ts';
 
 const AGAIN_US = 100_000;
 const ANSWER_US_MAX = 1_000_000;
-/** These codes leave it open whether the change was made. */
+/** Error codes that leave it unknown whether the change was made. */
 const IN_DOUBT: readonly string[] = ['no_answer', 'unavailable'];
 
 type Change = LayoutChange | Extract<ClusterChange, { change: 'addServer' | 'removeServers' }>;
-/** Gives what to ask for after so many refusals, or null if there is nothing to ask for yet. */
+/**
+ * Returns the change to request, given the number of refusals so far, or null if there is none yet.
+ */
 type Wish = (refusals: number) => Change | null;
 
-/** Whoever gave an order says how long it is asked for, and is told when all of it was taken. */
+/**
+ * The issuer of a command that is retried. `isWanted` says whether to keep retrying, and `taken` is
+ * called once all of the command was accepted.
+ */
 export interface Giver {
   isWanted(): boolean;
   taken(): void;
 }
 
 /**
- * Carries out a plan's orders, each by an operator of its own. Machines are started and switched
- * off by what the registry says, since a change may come true after its operator has given up.
+ * Executes a plan's administrative commands concurrently, with retries. Hosts are started and
+ * switched off according to the cluster registry, not the responses, because a change may commit
+ * after its operator has given up.
  */
 export class Orders {
   readonly #world: World;
   readonly #name: string;
-  /** These machines wait until the registry names them. */
+  /** New hosts that will be started once the cluster registry lists them. */
   readonly #coming = new Set<ServerId>();
+  /** Servers being removed. Each is switched off once no Raft group needs it. */
   readonly #going = new Set<ServerId>();
   #requests = 0;
   #tries = 0;
   #isLooking = false;
 
-  /** The registry takes each id once, so all who give orders in a world need names of their own. */
+  /**
+   * `name` prefixes the request ids. It must be unique within a simulated cluster, which executes
+   * each id only once.
+   */
   constructor(world: World, name: string) {
     this.#name = name;
     this.#world = world;
@@ -72,7 +82,7 @@ export class Orders {
         return (refusals) => {
           const { keepers = [] } = this.#world.topology.layout ?? {};
           const others = keepers.filter((id) => id !== order.server);
-          // A keeper that is named again stops being one, so that runs have none, one and two.
+          // Naming a full replica again toggles it off, so that runs have 0, 1 and 2 of them.
           if (others.length < keepers.length) return { change: 'setKeepers', keepers: others };
           const kept = others.length === 2 ? [others[refusals % 2]!] : others;
           return { change: 'setKeepers', keepers: [...kept, order.server] };
@@ -104,8 +114,8 @@ export class Orders {
     return () => {
       id ??= this.#world.topology.servers.findLast((server) => server.zone === zone)?.id;
       if (id === undefined) return null;
-      // The registry lets a silent server go even if it is the last of a third zone, for it may be
-      // dead. This operator knows that it is not, and keeps enough zones.
+      // The registry lets a silent server be removed even if it is the last in a third zone,
+      // because it may be dead. This operator knows that it isn't, and keeps enough zones.
       const left = this.#world.topology.servers.filter(
         (server) => server.id !== id && !this.#going.has(server.id),
       );
@@ -132,7 +142,8 @@ export class Orders {
         const others = topology.servers.filter(({ id }) => !list.includes(id));
         if (list.length === 0 || others.length === 0) return null;
         const from = list[place % list.length]!;
-        // Every other unit tries the copy's own zone first, where old and new must not both vote.
+        // Odd units first try the replica's own zone, where the old and the new one must not both
+        // vote.
         const near = others.filter(({ zone }) => zone === this.#world.host(from).zone);
         const choice = unit % 2 === 1 ? [...near, ...others] : others;
         move = { ...move, from, to: choice[refusals % choice.length]!.id };
@@ -144,7 +155,10 @@ export class Orders {
     }
   }
 
-  /** A request without an answer is repeated as it was, so that the change is made once. */
+  /**
+   * Requests a change until it is accepted or no longer wanted. An unanswered request (`open`) is
+   * repeated with the same id, so that the change is made only once.
+   */
   #insist(wish: Wish, giver: Giver, refusals = 0, open?: { id: string; change: Change }): void {
     if (!giver.isWanted() || this.#world.successor !== null) return;
     const again = (count: number, same?: typeof open) =>
@@ -166,7 +180,10 @@ export class Orders {
     });
   }
 
-  /** The answer comes once: null, or the code of an error. Each try asks another server. */
+  /**
+   * Sends a change to the next running server. Calls `done` exactly once, with null or an error
+   * code.
+   */
   #ask(id: string, change: Change, done: (code: string | null) => void): void {
     const { scheduler, members } = this.#world;
     let isOver = false;
@@ -183,7 +200,7 @@ export class Orders {
         changes?.make(change, once);
       else changes?.changeLayout({ id, change, isTrial: false }, once);
     } catch (error) {
-      // A server that can't tell whether all others know the change refuses it at once.
+      // A server that doesn't know whether all others support the change refuses it synchronously.
       if (!(error instanceof EvenkeelError) || error.code === 'invalid_request') throw error;
       once(error);
     }
@@ -212,7 +229,10 @@ export class Orders {
     });
   }
 
-  /** A removed server is needed until every group has a leader that has let it go for good. */
+  /**
+   * Whether a removed server must keep running: a placement still lists it, or some Raft group has
+   * no leader with a committed membership that excludes it.
+   */
   #isNeeded(id: ServerId): boolean {
     const { hosts, topology } = this.#world;
     const free = hosts

@@ -39,7 +39,7 @@ describe('faults that overlap at a link', () => {
     expect(link(1, 3)).toEqual(SOUND_LINK);
   });
 
-  it('add delays up, take shares for chances of their own, and leave the narrowest bandwidth', () => {
+  it('add delays, combine probabilities independently, and apply the lowest bandwidth', () => {
     const { active, link } = start();
     active(
       { kind: 'delay', ...CITY, ms: 20, jitterMs: 5 },
@@ -66,7 +66,7 @@ describe('faults that overlap at a link', () => {
 });
 
 describe('faults that overlap at a machine', () => {
-  it('multiply how slow it is, and add up how wrong its clocks are', () => {
+  it('multiply its slowdowns, and add its clock errors', () => {
     const { world, active } = start();
     active(
       { kind: 'slow disk', ...AT, times: 3 },
@@ -92,7 +92,7 @@ describe('faults that overlap at a machine', () => {
     expect(one).toMatchObject({ diskSlowness: 1, booksSlowness: 1, cpuSlowness: 1, driftPpm: 0 });
   });
 
-  it('hold it, its disk and its room until the last of them ends', () => {
+  it('keep it paused, and its disk stalled or full, until the last of them ends', () => {
     const { world, active } = start();
     const faults: Fault[] = [
       { kind: 'pause', ...AT },
@@ -116,7 +116,7 @@ describe('faults that overlap at a machine', () => {
 });
 
 describe('a clock that drifts', () => {
-  it('gives its server more ticks, or fewer, until it is right again', () => {
+  it('gives its server more or fewer ticks until the drift ends', () => {
     const { world, active } = start();
     const { scheduler } = world;
     world.start();

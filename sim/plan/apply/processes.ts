@@ -7,30 +7,39 @@ import type { BooksInFlight } from '../faults.ts';
 import type { ActiveFault } from './active.ts';
 import { Replacements } from './replacements.ts';
 
-/** A supervisor starts a process that ended by itself so much later. */
+/** Delay after which the supervisor restarts a process that exited on its own. */
 const SUPERVISOR_US = 1_000_000;
-/** A server is down while such a fault is at it. */
+/** The kinds of faults that keep a server down while they are active. */
 const DOWN: readonly string[] = ['crash', 'stop', 'wipe', 'upgrade', 'downgrade'];
-/** A process may end itself by these faults, and then stays down until they are over. */
+/** The kinds of faults that may make a process exit. If it does, it stays down until they end. */
 const FATAL: readonly string[] = ['failed sync', 'full disk'];
 
-/** Each step of a stop may take as long as in server/node after SIGTERM. */
+/**
+ * Time limit for handing over leadership in a graceful stop, as for a real server after SIGTERM.
+ */
 const HAND_OVER_US_MAX = 1_000_000;
+/** Time limit for answering the requests in flight in a graceful stop. */
 const ANSWER_US_MAX = 300_000;
+/** Time limit for writing dirty state back to SQLite in a graceful stop. */
 const WRITE_BACK_US_MAX = 3_000_000;
 const POLL_US = 10_000;
 
-/** Ends processes, and starts them again once no fault keeps them down. */
+/**
+ * Crashes and stops simulated server processes, and restarts them once no fault keeps them down.
+ */
 export class Processes {
   readonly #world: World;
   readonly replacements: Replacements;
   #active: readonly ActiveFault[] = [];
-  /** Processes that ended themselves are started again at these times. */
+  /** Earliest restart time of each process that has exited on its own. */
   readonly #endedUntilUs = new Map<ServerId, number>();
   readonly #stopping = new Set<ServerId>();
-  /** Any process on a damaged disk may find the damage, and end. */
+  /** Servers with a damaged disk. Any of their processes may find the corruption and exit. */
   readonly #damaged = new Set<ServerId>();
-  /** Operators may replace these. Any other server that does not mend itself fails the run. */
+  /**
+   * Damaged servers that operators may replace. Any other server that can't repair itself fails the
+   * run.
+   */
   readonly #replaceable = new Set<ServerId>();
   readonly #keptDown = new Set<ServerId>();
   readonly #wiped = new Set<ServerId>();
@@ -46,14 +55,16 @@ export class Processes {
     };
   }
 
-  /** The power goes at all servers at once. Tells how many processes that has ended. */
+  /** Cuts the power of all `servers` at once. Returns the number of processes that this ended. */
   crash(servers: readonly ServerId[], books: BooksInFlight): number {
     const running = servers.filter((id) => this.#world.host(id).isRunning);
     for (const id of running) this.#world.kill(id, books);
     return running.length;
   }
 
-  /** The power goes at all servers at once, and nothing is left on their disks. */
+  /**
+   * Cuts the power of all `servers`, and erases their disks. Returns the number of processes ended.
+   */
   wipe(servers: readonly ServerId[]): number {
     const ended = this.crash(servers, 'lost');
     for (const id of servers) {
@@ -65,7 +76,9 @@ export class Processes {
     return ended;
   }
 
-  /** Servers stop in order, as after SIGTERM. `ended` is told of each that came to its end. */
+  /**
+   * Stops servers gracefully, as after SIGTERM. Calls `ended` for each one that completes its stop.
+   */
   stop(servers: readonly ServerId[], ended: () => void): void {
     for (const id of servers) {
       const host = this.#world.host(id);
@@ -78,7 +91,7 @@ export class Processes {
     }
   }
 
-  /** Nothing starts the server until `letStart`. */
+  /** Prevents the server from being restarted until `letStart`. */
   keepDown(id: ServerId): void {
     this.#keptDown.add(id);
   }
@@ -88,13 +101,19 @@ export class Processes {
     this.startAll(this.#active);
   }
 
+  /**
+   * Records that a server's disk was damaged, so that its process may exit without failing the run.
+   */
   damaged(id: ServerId, isReplaceable = true): void {
     if (isReplaceable) this.#replaceable.add(id);
     this.#damaged.add(id);
     this.#world.mayFail(id);
   }
 
-  /** Starts every server that no fault keeps down. */
+  /**
+   * Starts every stopped server that no fault keeps down. One whose disk is lost is replaced
+   * instead.
+   */
   startAll(active: readonly ActiveFault[]): void {
     this.#active = active;
     for (const { id, isRunning } of [...this.#world.members, ...this.#world.former]) {
@@ -106,7 +125,9 @@ export class Processes {
     }
   }
 
-  /** False means that nothing tells what the server had promised, so that it can't start. */
+  /**
+   * Tries to restart a server. Returns false if its disk is so damaged that it must be replaced.
+   */
   #start(id: ServerId): boolean {
     try {
       this.#world.restart(id);
@@ -139,8 +160,9 @@ export class Processes {
 }
 
 /**
- * A server gives away what it leads, answers what it was asked, closes its connections and fills
- * the books before it ends. `ended` is not called if it dies before.
+ * Stops a server as after SIGTERM: it hands over leadership, answers the requests in flight, closes
+ * its connections, writes back dirty state and exits. `ended` is not called if the process dies
+ * first.
  */
 function stopOrderly(world: World, host: Host, ended: () => void): void {
   const { server, epoch } = host;
@@ -149,7 +171,7 @@ function stopOrderly(world: World, host: Host, ended: () => void): void {
   const poll = (usMax: number, isDone: () => boolean, next: () => void): void => {
     const look = (leftUs: number) => {
       if (host.epoch !== epoch) return;
-      // A process that stands still gets the signal when it goes on.
+      // A paused process handles the signal only when it resumes.
       if (host.isPaused) scheduler.after(POLL_US, `stop of ${host.id} waits`, () => look(leftUs));
       else if (isDone() || leftUs <= 0) next();
       else scheduler.after(POLL_US, `stop of ${host.id}`, () => look(leftUs - POLL_US));

@@ -11,17 +11,22 @@ import type { Promote } from '../faults.ts';
 import type { Processes } from './processes.ts';
 
 const LOOK_US = 10_000;
-/** Any other error of a promotion is a finding. */
+/**
+ * Error codes with which a disaster promotion may legitimately be refused. Any other fails the run.
+ */
 const REFUSALS: readonly string[] = ['books_beyond_cut', 'not_all_units', 'log_damaged'];
 
-/** Whoever checks a run is told how its promotion ends. */
+/** Callbacks that report the outcome of a simulated disaster promotion to the run's checks. */
 export interface PromotionEvents {
   refused(host: Host, code: string, text: string): void;
-  /** The successor's files are written, and its process has yet to start. */
+  /** Called when the promoted server's files are written, before its process starts. */
   promoted(survivor: Survivor, cut: Cut): void;
 }
 
-/** Carries out a plan's `promote`, with the core code of the command. */
+/**
+ * Simulates a disaster promotion of the far city's server, using the core code of `evenkeel
+ * promote`.
+ */
 export class Promotion {
   readonly #world: World;
   readonly #processes: Processes;
@@ -37,7 +42,10 @@ export class Promotion {
     return this.#state;
   }
 
-  /** A promotion that waits until the server is alone gives up once it is not wanted any more. */
+  /**
+   * Starts the promotion. With `whenAloneMs` it first waits until the server has been isolated for
+   * that long, and gives up if `isWanted` turns false.
+   */
   begin(order: Promote, isWanted: () => boolean): void {
     const host = farHost(this.#world);
     if (host === undefined) return;
@@ -80,7 +88,7 @@ export class Promotion {
     else this.#claim(host, survivor, cut, order.acceptLoss === true);
   }
 
-  /** Operators repeat the command for as long as the bucket fails. */
+  /** Asks the arbiter for permission to promote, and retries for as long as its bucket fails. */
   #claim(host: Host, survivor: Survivor, cut: Cut, acceptsLoss: boolean): void {
     const bucket = this.#world.bucket.from(host.id);
     claimPromotion(bucket, CLUSTER_ID, survivor, acceptsLoss, (_, verdict) => {
@@ -108,6 +116,7 @@ export class Promotion {
   }
 }
 
+/** Returns the host in the far city that operators would promote after a disaster, if any. */
 export function farHost({ members, topology, farCity }: World): Host | undefined {
   const far = farServerOf(topology, farCity, members);
   return members.find(({ id }) => id === far);

@@ -5,20 +5,20 @@ import type { World } from '../../world/world.ts';
 import { Operator } from './operator.ts';
 
 /**
- * A server whose disk was wiped, or has lost what it had promised, never comes back under its id.
- * It is removed, and a new one takes its place in the zone.
+ * Replaces servers that have lost their disk or their durable state. Such a server must never
+ * return under its id, so it is removed, and a new one is added in its zone.
  */
 export class Replacements {
   readonly #world: World;
   readonly #operator: Operator;
   /**
-   * Lost servers are replaced one after the other, oldest first, since each is a change of all
-   * groups.
+   * Lost servers that await replacement, oldest first. They are replaced one at a time, because
+   * each replacement changes the membership of all Raft groups.
    */
   #waiting: readonly ServerId[] = [];
-  /** This server has yet to be added in the place of one that was removed. */
+  /** The replacement server that has yet to be added to the cluster, or null. */
   #coming: Required<Omit<ServerPlace, 'certName'>> | null = null;
-  /** Each replaced server leads to the one that took its place. */
+  /** The id of each lost server's replacement. */
   readonly #successors = new Map<ServerId, ServerId>();
 
   constructor(world: World) {
@@ -30,7 +30,7 @@ export class Replacements {
     );
   }
 
-  /** The server is down, and stays so. */
+  /** Queues a server for replacement. It must be down, and stays down. */
   replace(id: ServerId): void {
     if (this.#waiting.includes(id)) return;
     this.#waiting = [...this.#waiting, id];
@@ -41,12 +41,14 @@ export class Replacements {
     return this.#operator.isDone;
   }
 
-  /** A lost server waits to be replaced. */
+  /** Whether the server is waiting to be replaced. */
   isLost(id: ServerId): boolean {
     return this.#waiting.includes(id);
   }
 
-  /** A server that was never replaced succeeds itself. */
+  /**
+   * Returns the server that now stands in for `id`, which is `id` itself if it was never replaced.
+   */
   successorOf(id: ServerId): ServerId {
     const next = this.#successors.get(id);
     return next === undefined ? id : this.successorOf(next);
@@ -55,10 +57,11 @@ export class Replacements {
   #next(): ClusterChange | null {
     if (this.#world.successor !== null) return null;
     const [id] = this.#waiting;
-    // Limits and commit rules may not allow for one server less, so there the new one comes first.
+    // Placement limits and commit rules may forbid having one server fewer, so add the new one
+    // first.
     const isPlaced = this.#world.topology.layout !== undefined;
     if (isPlaced && id !== undefined && this.#coming === null) this.#bring(id);
-    // A server that was lost before it got its vote holds up all changes but its own removal.
+    // A server that was lost before it became a voter blocks all changes except its own removal.
     const isInTheWay = id !== undefined && isPlaced && this.#operator.refusals % 4 === 3;
     if (this.#coming !== null && !isInTheWay) return { change: 'addServer', server: this.#coming };
     return id === undefined ? null : { change: 'removeServers', ids: [id] };

@@ -3,19 +3,19 @@ import type { Topology } from '../../../server/core/topology.ts';
 import type { World } from '../../world/world.ts';
 import { Operator } from './operator.ts';
 
-/** The operator looks this often whether all zones are as wanted. */
+/** Interval at which the operator checks that exactly the wanted zones are drained. */
 const LOOK_US = 500_000;
 
 /**
- * Keeps zones drained, or not, as the plan wants them. The registry is asked each time, since a
- * drain may come true after nobody waited for its answer any more, and after the zone was restored.
+ * Drains and restores zones as a plan's `drain` faults require. It polls the cluster registry,
+ * because a drain may commit after its request has timed out, even after the zone was restored.
  */
 export class Zones {
   readonly #world: World;
   readonly #operator: Operator;
   #wanted: readonly string[] = [];
   #isLooking = false;
-  /** A zone was drained so often. */
+  /** Number of completed drains, by zone. */
   readonly drains = new Map<string, number>();
 
   constructor(world: World) {
@@ -27,6 +27,7 @@ export class Zones {
     );
   }
 
+  /** Sets the zones that should be drained. All others are restored. */
   want(zones: readonly string[]): void {
     this.#wanted = [...new Set(zones)].sort();
     if (zones.length > 0 && !this.#isLooking) {
@@ -35,7 +36,7 @@ export class Zones {
     } else this.#operator.step();
   }
 
-  /** Zones are done when all of them are as wanted. */
+  /** Whether no drain or restore is in progress or left to make. */
   get isDone(): boolean {
     return this.#operator.isDone;
   }
@@ -52,7 +53,10 @@ export class Zones {
     this.#world.scheduler.after(LOOK_US, 'operator looks', () => this.#look());
   }
 
-  /** The registry's leader knows the zones. There are none while nobody leads it. */
+  /**
+   * Returns the zones as the cluster registry's leader knows them. The list is empty without a
+   * leader, and after a disaster promotion.
+   */
   #zones(): Topology['zones'] {
     if (this.#world.successor !== null) return [];
     const leader = this.#world.hosts.find(({ server }) => server?.registry.group.serving);
@@ -61,7 +65,7 @@ export class Zones {
 
   #next(): ClusterChange | null {
     const zones = this.#zones();
-    // A zone is restored first, since that gives the others room.
+    // Restore first, so that the leaders of the next drained zone have somewhere to go.
     const restore = zones.find(({ name, drained }) => drained && !this.#wanted.includes(name));
     if (restore !== undefined) return { change: 'restoreZone', zone: restore.name };
     const drain = zones.find(({ name, drained }) => !drained && this.#wanted.includes(name));

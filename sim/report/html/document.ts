@@ -1,6 +1,6 @@
 import { escaped } from './html.ts';
 
-/** What all pages look like, in the light, in the dark and on paper. */
+/** The CSS that all HTML reports share, for light mode, dark mode and print. */
 const STYLE = `
 :root { color-scheme: light dark; --ink: #1b2631; --quiet: #55626f; --line: #d3dae1; --paper: #fff; --panel: #f4f6f8; --ok: #12683a; --wrong: #a8201a; --line-a: #00609c; --line-b: #b3261e }
 @media screen and (prefers-color-scheme: dark) {
@@ -52,14 +52,16 @@ svg .panel { fill: var(--ink); font-weight: 600 } svg .grid { stroke: var(--line
 
 export interface Page {
   readonly title: string;
-  /** Beside what all pages share. */
+  /** CSS of this page, added to the shared style sheet. */
   readonly style: string;
   readonly body: string;
-  /** The page is whole without it. */
+  /** Optional inline JavaScript. The page must be complete without it. */
   readonly script?: string;
 }
 
-/** One file that needs nothing from elsewhere, and that a browser lets load nothing. */
+/**
+ * Renders a self-contained HTML document, whose content security policy forbids loading anything.
+ */
 export function documentOf({ title, style, body, script }: Page): string {
   const scripts = script === undefined ? '' : `<script>${script}</script>\n`;
   return `<!doctype html>

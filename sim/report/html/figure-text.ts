@@ -1,9 +1,9 @@
 /**
- * People read figures in these forms. `numberOf` in sim/report/testing/ reads them back, since a
- * drill's page must hold what its JSON line holds.
+ * Formats numbers for people. `numberOf` in sim/report/testing/ parses them back, to test that a
+ * drill's HTML report agrees with its JSON.
  */
 
-/** Thousands are told apart, as in 1,234.5. */
+/** Formats a number with thousands separators, as in 1,234.5. */
 export function count(value: number): string {
   const [whole, decimals] = `${value}`.split('.');
   const grouped = whole!.replace(/\B(?=(\d{3})+$)/g, ',');
@@ -18,7 +18,7 @@ export function msText(ms: number): string {
   return `${count(ms)} ms`;
 }
 
-/** Axes and prose have times and lengths from milliseconds to a day. */
+/** Formats a duration in a suitable unit, from `0.5 ms` to `24 h 0 min`. */
 export function timeText(ms: number): string {
   if (ms < 1_000) return `${round(ms, 1)} ms`;
   if (ms < 120_000) return `${round(ms / 1_000, 2)} s`;

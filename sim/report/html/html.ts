@@ -1,10 +1,13 @@
-/** A cell has text, or HTML that its maker has escaped. */
+/** The content of a table cell: text, which will be escaped, or HTML that is already safe. */
 export type Cell = string | number | { readonly html: string };
 
 /** On a phone, a table with more columns shows each row as a block of labelled values. */
 const NARROW_COLUMNS_MAX = 3;
 
-/** The first column, and all `text` columns, are aligned to the left. */
+/**
+ * Renders an HTML table. The first column and the columns whose indexes are in `text` are
+ * left-aligned.
+ */
 export function table(
   caption: string,
   head: readonly string[],
@@ -28,7 +31,7 @@ export function htmlOf(cell: Cell): string {
   return typeof cell === 'object' ? cell.html : escaped(`${cell}`);
 }
 
-/** Words and shape tell the result, not colour alone. */
+/** Returns a pass or fail badge, which differs in its word and symbol as well as in colour. */
 export function passed(pass: boolean): Cell {
   return {
     html: pass
@@ -41,7 +44,7 @@ export function section(title: string, ...parts: readonly string[]): string {
   return `<section><h2>${escaped(title)}</h2>\n${parts.join('\n')}</section>`;
 }
 
-/** Shows headline figures, each with a name and a line about it. All three are HTML. */
+/** Renders headline metrics as tiles. Each has a name, a value and a caption, all of them HTML. */
 export function tiles(figures: readonly (readonly string[])[]): string {
   const html = figures.map(
     ([name, value, about]) =>
@@ -50,7 +53,7 @@ export function tiles(figures: readonly (readonly string[])[]): string {
   return `<dl class="figures">${html.join('')}</dl>`;
 }
 
-/** Text as content or attribute of a page. */
+/** Escapes text for HTML content or a double-quoted attribute. */
 export function escaped(text: string): string {
   return text
     .replaceAll('&', '&amp;')

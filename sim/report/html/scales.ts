@@ -1,6 +1,6 @@
 import { timeText } from './figure-text.ts';
 
-/** Maps values to coordinates of a picture. Values outside of its range lie on the nearer end. */
+/** A chart axis: `at` maps a value to a coordinate, clamped to the axis's range. */
 export interface Scale {
   readonly at: (value: number) => number;
   readonly ticks: readonly number[];
@@ -24,7 +24,10 @@ const TIME_STEPS_MS = [
   Number.POSITIVE_INFINITY,
 ];
 
-/** Puts `min` at the coordinate `from` and `max` at `to`. */
+/**
+ * Returns a linear mapping of `min` to the coordinate `from` and `max` to `to`, clamped to that
+ * range.
+ */
 export function linear(min: number, max: number, from: number, to: number): Scale['at'] {
   return (value) => {
     const share = Math.min(1, Math.max(0, (value - min) / (max - min)));
@@ -32,7 +35,7 @@ export function linear(min: number, max: number, from: number, to: number): Scal
   };
 }
 
-/** Goes from 0 to a round number above `max`, in about three steps of at least 1. */
+/** Returns a linear axis from 0 to a round number above `max`, with about 3 steps of at least 1. */
 export function countScale(max: number, from: number, to: number): Scale {
   const least = Math.max(max, 1) / 3;
   const power = 10 ** Math.floor(Math.log10(least));
@@ -42,7 +45,10 @@ export function countScale(max: number, from: number, to: number): Scale {
   return { at: linear(0, end, from, to), ticks: multiples(step, 0, end) };
 }
 
-/** Covers the whole decades that hold `min` and `max`, from 0.1 up, with a tick at each. */
+/**
+ * Returns a logarithmic axis over the decades that contain `min` and `max`, from 0.1 at the lowest,
+ * with a tick at each power of 10.
+ */
 export function logScale(min: number, max: number, from: number, to: number): Scale {
   const low = Math.floor(Math.log10(Math.max(min, 0.1)) + 1e-9);
   const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(max, 0.1)) - 1e-9));
@@ -53,7 +59,10 @@ export function logScale(min: number, max: number, from: number, to: number): Sc
   };
 }
 
-/** Has its ticks at round times, from 10 ms to weeks apart. */
+/**
+ * Returns a time axis between the coordinates `from` and `to`, with ticks at round times from 10 ms
+ * to weeks apart.
+ */
 export function timeScale(
   fromMs: number,
   endMs: number,
@@ -73,7 +82,7 @@ export function timeScale(
   return { fromMs, toMs, label, ticks, at: linear(fromMs, toMs, from, to) };
 }
 
-/** Rounds a coordinate to a tenth. */
+/** Rounds a coordinate to 0.1. */
 export function place(value: number): number {
   return Math.round(value * 10) / 10;
 }

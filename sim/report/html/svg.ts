@@ -1,10 +1,13 @@
 import { escaped } from './html.ts';
 import { place, type Scale } from './scales.ts';
 
-/** An attribute that is undefined is left out. */
+/** The attributes of an SVG element. Those that are undefined are left out. */
 type Attributes = Readonly<Record<string, string | number | undefined>>;
 
-/** Rounds numbers and escapes strings in attributes. `content` is markup. */
+/**
+ * Renders an SVG element. Numeric attributes are rounded and strings escaped. `content` is raw
+ * markup.
+ */
 export function element(name: string, attributes: Attributes, content = ''): string {
   const pairs = Object.entries(attributes).map(([key, value]) => {
     if (value === undefined) return '';
@@ -23,7 +26,7 @@ export function svg(
   return element('svg', all, parts.join('\n'));
 }
 
-/** `kind` is a CSS class, here and in the other shapes. */
+/** Renders an SVG text element with the CSS class `kind`. `words` is escaped. */
 export function text(
   kind: string,
   x: number,
@@ -46,7 +49,7 @@ export function path(kind: string, d: string): string {
   return element('path', { class: kind, d });
 }
 
-/** Gives shapes a tooltip. */
+/** Wraps SVG shapes in a group with a tooltip. */
 export function titled(title: string, shapes: string): string {
   return `<g><title>${escaped(title)}</title>${shapes}</g>`;
 }

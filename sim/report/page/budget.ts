@@ -3,7 +3,9 @@ import { percent, timeText } from '../html/figure-text.ts';
 import { type Cell, section, table } from '../html/html.ts';
 import type { Report } from '../report.ts';
 
-/** The section shows what the run and a year of such faults cost of what is promised. */
+/**
+ * Renders the error budget: how much of it the run used, and how much a year of such faults would.
+ */
 export function budgetSection({ budget, record }: Report): string {
   const { downMs, targets, year, yearTotal } = budget;
   const spent = targets.map(

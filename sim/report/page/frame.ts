@@ -7,8 +7,9 @@ import { path, rect, text } from '../html/svg.ts';
 export interface Frame {
   readonly name: 'wide' | 'narrow';
   readonly width: number;
-  /** The plots reach from `left` to `right`. */
+  /** The x coordinate at which the plots begin. */
   readonly left: number;
+  /** The x coordinate at which the plots end. */
   readonly right: number;
   readonly timeTicksMax: number;
 }
@@ -18,28 +19,29 @@ export const FRAMES: readonly Frame[] = [
   { name: 'narrow', width: 356, left: 48, right: 350, timeTicksMax: 5 },
 ];
 
-/** The width to allow for a character of a label. */
+/** Estimated width of one character of a label, in SVG units. */
 export const CHARACTER = 6.1;
 
-/** One horizontal strip of the timeline. */
+/** One horizontal strip of a report's timeline chart, such as latency or leaders. */
 export interface Panel {
   readonly title: string;
   readonly unit: string;
   readonly legend: readonly LegendEntry[];
   readonly height: number;
-  /** Draws the plot with its upper edge at `top`. */
+  /** Returns the plot's SVG markup, with its upper edge at the y coordinate `top`. */
   readonly draw: (top: number) => string;
 }
 
-/** `kind` is the CSS class of the sample. */
+/** One entry of a chart's legend: the sample's shape, its CSS class (`kind`) and the label. */
 export type LegendEntry = readonly [shape: 'box' | 'line', kind: string, words: string];
 
 const LINE = 15;
 const SAMPLE = 18;
 
 /**
- * Draws a panel's title and legend from `top` down, and returns where its plot begins. A wide frame
- * has the title in its left margin, and a narrow one on a line of its own.
+ * Renders a chart panel's title and legend from `top` down, and returns the markup and the y
+ * coordinate of the plot. The wide layout has the title in the left margin, and the narrow one on
+ * its own line.
  */
 export function panelHead(
   { title, unit, legend }: Panel,

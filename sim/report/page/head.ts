@@ -6,10 +6,13 @@ import { escaped, section } from '../html/html.ts';
 import type { Report } from '../report.ts';
 import { safeText, unboundedText } from '../report.ts';
 
-/** The verdict's line names at most this many failed checks. */
+/** Maximum number of failed checks that the report's header names. */
 const FAILED_NAMED_MAX = 3;
 
-/** The head is short, so that the timeline is on the first screen. */
+/**
+ * Renders the report's header: drill, hypothesis and verdict. It is short, so that the timeline is
+ * on the first screen.
+ */
 export function headOf(report: Report): string {
   const { record, hypothesis } = report;
   return `<header><p class="brand">Evenkeel · failure drill, <span data-field="mode">${record.mode}</span></p>
@@ -32,14 +35,19 @@ function verdictLine(report: Report): string {
   return `<p class="verdict wrong">✗ <b data-field="verdict">fail</b>: ${failed.length} of ${checks.length} checks failed (${escaped(names.join(', '))})</p>`;
 }
 
-/** A drill of two cities is run for these two figures. */
+/**
+ * Renders the recovery point and time (RPO, RTO) of a drill with a disaster promotion or an
+ * arbiter, else nothing.
+ */
 function recoveryLine({ record: { cities }, metrics: { rtoMs } }: Report): string {
   if (!cities) return '';
   const time = rtoMs === null ? 'never' : msText(rtoMs);
   return `<p>Recovery point (RPO): <b>${lossText(cities)}</b>. Recovery time (RTO): <b>${time}</b>.</p>`;
 }
 
-/** Shows the figures of the JSON line, marked with their names there, and how the run was set up. */
+/**
+ * Renders the run's headline metrics, tagged with their JSON keys in `data-field`, and its setup.
+ */
 export function figuresSection(report: Report): string {
   return section('Figures', figures(report), facts(report));
 }

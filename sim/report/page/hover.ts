@@ -1,7 +1,8 @@
 import type { Series } from './series.ts';
 
 /**
- * A script tells what the pointer's place means, under each timeline. The page is whole without it.
+ * Browser script that shows the values at the pointer's position below each timeline. The page is
+ * complete without it.
  */
 export const HOVER = `
 for (const svg of document.querySelectorAll('figure[data-series] svg')) {
@@ -18,7 +19,10 @@ for (const svg of document.querySelectorAll('figure[data-series] svg')) {
   svg.addEventListener('pointerleave', () => { cursor.setAttribute('visibility', 'hidden'); out.textContent = ''; });
 }`;
 
-/** The text is an attribute's value before it is escaped. */
+/**
+ * Returns a timeline's series as JSON for the hover script. The caller must escape it for an HTML
+ * attribute.
+ */
 export function hoverData(series: Series): string {
   const columns = {
     'offered/s': series.offered,

@@ -1,3 +1,5 @@
+// The timeline's two panels of bars (Gantt charts): the faults, and the leader of each unit.
+
 import type { FaultSeen } from '../../plan/plan.ts';
 import type { RunRecord } from '../../run/record.ts';
 import { timeText } from '../html/figure-text.ts';
@@ -6,11 +8,14 @@ import { rect, text, titled } from '../html/svg.ts';
 import { Leaders } from '../leaders.ts';
 import { CHARACTER, type Frame, type LegendEntry, type Panel } from './frame.ts';
 
-/** Strips of bars show what was done to the cluster, and who led which unit. */
+/** Height of one row of fault bars, in SVG units. */
 
 const LANE = 17;
 const ZONE_COLOURS = 6;
-/** With more faults their labels are numbers, and the table of faults tells the rest. */
+/**
+ * Maximum number of faults whose bars are labelled with text. With more, they show only their
+ * number in the table of faults.
+ */
 const FAULTS_IN_WORDS_MAX = 8;
 const WORDS_MAX = 64;
 
@@ -31,7 +36,10 @@ export function faultPanel({ faults, endedMs }: RunRecord, time: TimeScale, fram
   return { title: 'faults', unit: '', legend: [], height: lanes * LANE, draw };
 }
 
-/** Each bar goes into the first lane in which neither it nor its label meets another. */
+/**
+ * Positions the bars of the visible faults. Each goes into the first row in which neither it nor
+ * its label overlaps another.
+ */
 function layOut(
   faults: readonly FaultSeen[],
   runEndedMs: number,
@@ -53,7 +61,7 @@ function layOut(
     const lengthMax = Math.min(WORDS_MAX, Math.floor(widest / CHARACTER));
     const label = inside.length > FAULTS_IN_WORDS_MAX ? `${number}` : shortened(words, lengthMax);
     const length = label.length * CHARACTER;
-    // A label stands within its bar if it fits, else after it, else before it.
+    // Put the label inside its bar if it fits, else after it, else before it.
     const fits = endX - startX > length + 10;
     const after = !fits && endX + length + 6 < frame.right;
     const labelX = fits ? startX + 5 : after ? endX + 4 : startX - 4;
@@ -82,19 +90,19 @@ function drawBar({ fault, startX, endX, label, labelX, anchor, lane }: Bar, top:
   return titled(title, bar + text(onColour ? 'on-bar' : '', labelX, y + 11, label, anchor));
 }
 
-/** Rows get lower the more units there are. */
+/** Height of a unit's row in the chart of leaders, by the maximum number of units. */
 const ROW_HEIGHTS = [
   { units: 8, height: 17 },
   { units: 20, height: 13 },
   { units: 64, height: 7 },
   { units: 256, height: 3 },
 ];
-/** A shorter bar could not be seen. */
+/** Minimum width of a "no leader" bar, so that it stays visible. */
 const LEADERLESS_WIDTH_MIN = 1.6;
 
 /**
- * Each unit has a row with the zone of its leader, the server's number where it fits, and a bar
- * through it where nobody leads.
+ * Returns the chart of leaders: one row per unit, coloured by the leader's zone and labelled with
+ * its server where that fits. Periods without a leader have their own colour.
  */
 export function leaderPanel(
   record: RunRecord,

@@ -15,7 +15,7 @@ const reportFor = (change: Partial<RunRecord> = {}) =>
     again: "drill run zone-loss --seed 7 --rate '<100>'",
   });
 
-/** All went wrong in this run that can. */
+/** A run in which everything possible went wrong. */
 const BAD: Partial<RunRecord> = {
   mode: 'live',
   runHash: null,
@@ -31,7 +31,7 @@ describe('the page of a run', () => {
     ['good', {}],
     ['bad', BAD],
     ['without a request', { requests: logOf([]) }],
-  ])('shows the figures of the JSON line: %s', (_, change) => {
+  ])('shows the metrics of the JSON line: %s', (_, change) => {
     const report = reportFor(change);
     expectSameFigures(pageOf(report), jsonOf(report));
   });
@@ -43,27 +43,27 @@ describe('the page of a run', () => {
     expect(titles.slice(0, 3)).toEqual(['Timeline', 'Checks', 'Figures']);
   });
 
-  it('names a failed check in the verdict and shows it, and folds the passed ones', () => {
+  it('names a failed check in the verdict and shows it, and collapses the passed ones', () => {
     const page = pageOf(reportFor());
     expect(page).toMatch(/1 of \d+ checks failed \(availability\)/);
     const dirty = page.replace(/<details>.*?<\/details>/g, '');
     expect(checksOf(dirty).map(({ check }) => check)).toEqual(['availability']);
   });
 
-  it('notices a figure that is another', () => {
+  it('notices a metric that differs', () => {
     const report = reportFor();
     const json = { ...jsonOf(report), longest_gap_ms: 450.1 };
     expect(() => expectSameFigures(pageOf(report), json)).toThrow();
   });
 
-  it('opens without a network, and is whole without its script', () => {
+  it('opens without a network, and is complete without its script', () => {
     const page = pageOf(reportFor());
     expect(page).toContain("default-src 'none'");
     expect(page).not.toMatch(/https?:|<link|<img|src=|url\((?!#)|@import/);
     expect(page.indexOf('<script>')).toBeGreaterThan(page.indexOf('</footer>'));
   });
 
-  it('shows hypothesis, faults, marks, proofs, budget and the command', () => {
+  it('shows hypothesis, faults, milestones, proofs, budget and the command', () => {
     const page = pageOf(reportFor());
     for (const text of [
       'When hz1 goes, the rest serves on.',
@@ -79,7 +79,7 @@ describe('the page of a run', () => {
     }
   });
 
-  it('shows what went wrong, and nothing of it as markup', () => {
+  it('shows what went wrong, with all markup escaped', () => {
     const page = pageOf(reportFor(BAD));
     for (const text of [
       'unit 1 &lt; unit 2',
@@ -112,7 +112,7 @@ describe('the page of a run', () => {
     expectBalanced(page.slice(page.indexOf('<body>'), page.indexOf('</html>')));
   });
 
-  it('takes any run: none with faults, a moment, or a day', () => {
+  it('renders any run: without faults, very short, or a day long', () => {
     for (const change of [
       { faults: [], leaders: [] },
       { loadEndedMs: 0, endedMs: 0, faults: [] },
@@ -125,7 +125,7 @@ describe('the page of a run', () => {
   });
 });
 
-/** Every element is closed in its turn. */
+/** Asserts that all elements are closed in the right order. */
 function expectBalanced(html: string): void {
   const open: string[] = [];
   const text = html.replace(/<script>[\s\S]*?<\/script>/g, '');

@@ -19,7 +19,7 @@ import { HATCHES, STYLE } from './style.ts';
 import { checksSection, faultsSection, marksSection, unitsSection } from './tables.ts';
 import { marksWithin, type Stretch, timelineOf } from './timeline.ts';
 
-/** The page needs nothing from elsewhere, so that it can be read, printed and filed. */
+/** Renders a run's report as one self-contained HTML page, which can be printed or filed. */
 export function pageOf(report: Report): string {
   const { record, again, isSafetyOnly } = report;
   const verdict = isSafetyOnly && report.verdict === 'pass' ? 'safe' : report.verdict;
@@ -68,7 +68,10 @@ function timelineSection(report: Report): string {
   return section('Timeline', whole, change, `<h3>${title}</h3>`, close);
 }
 
-/** The console finds the series by the text `<figure data-series="`: see server/console/drill/. */
+/**
+ * Renders one timeline chart with its caption. The web console finds the data by the exact text
+ * `<figure data-series="`: see server/console/drill/.
+ */
 function figure(report: Report, stretch: Stretch): string {
   const { svg, series } = timelineOf(report, stretch);
   const key = marksWithin(stretch.marks, stretch).map(
@@ -84,7 +87,10 @@ interface Marked {
   readonly marks: Marks;
 }
 
-/** The worst incident has the longest way from its fault to the first success of every unit hit. */
+/**
+ * Returns the incident with the longest time until every unit answered again, or null if there is
+ * none.
+ */
 function worstIncident({ marks, record }: Report): Marked | null {
   const lasted = ({ incident, marks: of }: Marked) => {
     if (of.T4.atMs !== null) return of.T4.atMs - incident.atMs;
@@ -99,7 +105,10 @@ function worstIncident({ marks, record }: Report): Marked | null {
 
 const CLOSE_MS_MIN = 600;
 
-/** The close-up reaches from somewhat before the fault to well after errors were normal again. */
+/**
+ * Returns the time range for an incident's close-up: from shortly before the fault to well after
+ * errors were normal again.
+ */
 function closeUp({ atMs }: Incident, { T3, T4, T5 }: Marks, endedMs: number): [number, number] {
   const ends = [T3.atMs, T4.atMs, T5.atMs].filter((ms) => ms !== null);
   const lengthMs = Math.max(CLOSE_MS_MIN, ...ends.map((ms) => ms - atMs));

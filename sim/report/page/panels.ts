@@ -46,8 +46,8 @@ export function errorPanel(series: Series, time: TimeScale, frame: Frame): Panel
 }
 
 /**
- * A step rises only at the first error of its bucket. The bucket itself may begin before the fault,
- * and errors must not seem to come before their cause.
+ * Renders the error rate as a stepped area. A step rises only at its bucket's first error, because
+ * the bucket may begin before the fault, and errors must not appear to precede their cause.
  */
 function errorArea(series: Series, time: TimeScale, { at: y }: Scale, frame: Frame): string {
   const { fromMs, bucketMs, errors, firstErrorMs } = series;
@@ -73,7 +73,7 @@ function chart(title: string, unit: string, legend: Panel['legend'], draw: Panel
   return { title, unit, legend, height: CHART_HEIGHT, draw };
 }
 
-/** Each bucket is a step over its whole length, and a hole where there is no value. */
+/** Renders a step line with one step per time bucket, and a gap where a bucket has no value. */
 function steps(series: Series, values: Float64Array, time: TimeScale, axis: Scale, name: string) {
   return path(`line ${name}`, stepPath(series, values, time, axis));
 }

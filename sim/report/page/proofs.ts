@@ -4,7 +4,10 @@ import { count, timeText } from '../html/figure-text.ts';
 import { type Cell, escaped, passed, section, table } from '../html/html.ts';
 import type { Report } from '../report.ts';
 
-/** The section proves by ids that nothing acknowledged is lost. */
+/**
+ * Renders the section that compares the acknowledged transfers with those found afterwards, and
+ * lists lost ids.
+ */
 export function lossSection({ record, metrics }: Report): string {
   const { acknowledged, acknowledgedLost } = metrics;
   const { lost, found } = record.acknowledged;
@@ -34,8 +37,8 @@ export function lossSection({ record, metrics }: Report): string {
 }
 
 /**
- * Up to so many units are listed one by one. Of more, those that don't balance are, and the rest is
- * folded.
+ * Maximum number of rows of debits and credits that are all shown. With more, only the unbalanced
+ * ones are, and the full table is collapsed.
  */
 const MONEY_ROWS_MAX = 12;
 
@@ -82,7 +85,7 @@ function grouped(value: bigint): string {
   return `${value}`.replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
-/** Saved runs and JSON keep the names on the left. */
+/** Display names for the keys of some coverage counters. Saved runs and JSON keep the keys. */
 const PATH_WORDS: ReadonlyMap<string, string> = new Map([
   ['books copied', 'snapshot installed'],
   ['part of books copied', 'part of a snapshot received'],
@@ -92,7 +95,7 @@ const PATH_WORDS: ReadonlyMap<string, string> = new Map([
   ['copy deleted', 'replica deleted'],
 ]);
 
-/** A calm run never takes these paths. */
+/** Renders how often the run took each rare code path, or nothing if there are no counters. */
 export function coverageSection({ record: { coverage } }: Report): string {
   const rows = Object.entries(coverage).map(([what, times]): Cell[] => [
     PATH_WORDS.get(what) ?? what,

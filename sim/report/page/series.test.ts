@@ -44,7 +44,7 @@ describe('a series', () => {
     expect([series.bucketMs, series.open[0], series.open[1]]).toEqual([5, 2, 1]);
   });
 
-  it('has holes where nobody asks', () => {
+  it('has gaps where there are no requests', () => {
     const series = seriesOf(logOf([{ due: 0, done: 1 }]), 0, 1_000);
     expect(series.p99Ms.filter((ms) => Number.isNaN(ms))).toHaveLength(series.p99Ms.length - 1);
   });

@@ -2,33 +2,38 @@ import type { RequestLog } from '../../load/request-log.ts';
 import { quantile } from '../quantile.ts';
 import { erredMs, servedMs } from '../requests.ts';
 
-/** A stretch of a run is cut into equal buckets, with one number a bucket. */
+/**
+ * Time series for a run's charts: equal time buckets from `fromMs` on, with one value per bucket.
+ */
 export interface Series {
   readonly fromMs: number;
   readonly bucketMs: number;
-  /** The figures are those of a second. */
+  /** Requests scheduled per second, by bucket. */
   readonly offered: Float64Array;
+  /** Requests served per second, by bucket. */
   readonly served: Float64Array;
-  /** Clients saw so many errors a second: they sent a request again, or gave it up. */
+  /** Requests retried or given up per second, by bucket. */
   readonly errors: Float64Array;
-  /** The time of the first error in the bucket is infinite if there is none. */
+  /** Time of each bucket's first client error, or Infinity if it has none. */
   readonly firstErrorMs: Float64Array;
-  /** These requests were waiting at the end of the bucket. */
+  /** Number of requests in flight at the end of each bucket. */
   readonly open: Float64Array;
-  /** The latency is that of the answers that came in the bucket. NaN means that none did. */
+  /** Median latency of the answers that arrived in each bucket, or NaN if none did. */
   readonly p50Ms: Float64Array;
+  /** The p99 latency of the answers that arrived in each bucket, or NaN if none did. */
   readonly p99Ms: Float64Array;
 }
 
-/** People can say these lengths of a bucket. */
+/** The round lengths that a chart's time bucket may have. */
 const STEPS_MS = [
   ...[5, 10, 20, 50, 100, 200, 500],
   ...[1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 300_000, 3_600_000],
 ];
-/** Each bucket gets about three units of the drawing's width. */
+/** Maximum number of time buckets in a chart. Each is then about 3 SVG units wide. */
 const BUCKETS_MAX = 300;
-/** A p99 of fewer requests jumps about, but so many buckets are needed to see a shape. */
+/** Desired number of requests per time bucket, because a p99 of fewer is noisy. */
 const REQUESTS_MIN = 100;
+/** Number of time buckets needed to see a shape. It takes precedence over `REQUESTS_MIN`. */
 const BUCKETS_MIN = 75;
 
 function bucketMsFor(fromMs: number, toMs: number, perMs: number): number {
@@ -81,7 +86,7 @@ export function seriesOf(log: RequestLog, fromMs: number, toMs: number): Series 
   return { fromMs, bucketMs, offered, served, errors, firstErrorMs, open, p50Ms, p99Ms };
 }
 
-/** Each bucket has the latencies of the answers that came in it, which ascend. */
+/** Returns, for each time bucket, the sorted latencies of the answers that arrived in it. */
 function latenciesOf(
   log: RequestLog,
   count: number,

@@ -1,5 +1,6 @@
 /**
- * Colours stand out from light and dark paper alike, and white text can be read on each of them.
+ * CSS of a drill's report. Its colours contrast with light and dark backgrounds, and with white
+ * text.
  */
 export const STYLE = `
 :root { --zone-0: #00609c; --zone-1: #a35200; --zone-2: #00705a; --fault: #6b4a8e }
@@ -20,7 +21,10 @@ header + section h2 { margin-top: .6rem } figcaption { max-width: none; margin-t
 .readout { min-height: 1.4em; font-size: .85rem; color: var(--quiet); font-variant-numeric: tabular-nums }
 @media print { .readout { display: none } }`;
 
-/** Zones differ by hatching too, for those who see no colours and for grey paper. */
+/**
+ * SVG fill patterns that distinguish zones without colour, for colour-blind readers and greyscale
+ * print.
+ */
 export const HATCHES = `<svg class="hatches" aria-hidden="true"><defs>
 <pattern id="zone-1" width="7" height="7" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><rect width="7" height="7" fill="var(--zone-1)"/><path d="M0 0V7" stroke="#fff" stroke-opacity=".38" stroke-width="2"/></pattern>
 <pattern id="zone-2" width="6" height="6" patternUnits="userSpaceOnUse"><rect width="6" height="6" fill="var(--zone-2)"/><circle cx="2" cy="2" r="1.1" fill="#fff" fill-opacity=".55"/></pattern>

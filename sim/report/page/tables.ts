@@ -7,7 +7,7 @@ import type { Check } from '../verdict.ts';
 
 const IDS = Object.keys(MARK_NAMES) as MarkId[];
 
-/** Failed checks stand first and in the open. Passed ones are folded. */
+/** Renders the table of checks. Failed ones come first, and passed ones are collapsed. */
 export function checksSection({ checks, isSafetyOnly }: Report): string {
   const tableOf = (some: readonly Check[]): string =>
     table(
@@ -54,7 +54,10 @@ function whyNot(mark: Mark & { atMs: null }): string {
   return `<span class="${style}">did not happen: ${escaped(mark.why)}</span>`;
 }
 
-/** Each incident has a row, and what did not happen refers to a note. */
+/**
+ * Renders one row of recovery milestones per incident. Footnotes explain those that weren't
+ * reached.
+ */
 function incidentTable({ incidents }: RunMarks): string {
   const notes: string[] = [];
   const note = (mark: Mark & { atMs: null }) => {
@@ -97,7 +100,7 @@ export function faultsSection({ record }: Report): string {
   );
 }
 
-/** Neighbouring units are told as a range, such as 1-4, 7. */
+/** Formats the units whose leader a fault hit, with ranges, as in `1–4, 7`. */
 function unitsText({ unitsHit }: FaultSeen): string {
   const runs: [number, number][] = [];
   for (const unit of [...unitsHit].sort((a, b) => a - b)) {

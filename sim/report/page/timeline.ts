@@ -9,14 +9,17 @@ import { faultPanel, leaderPanel } from './lanes.ts';
 import { errorPanel, latencyPanel, openPanel, throughputPanel } from './panels.ts';
 import { type Series, seriesOf } from './series.ts';
 
-/** All panels share one time axis, with the marks through all. */
+/**
+ * A rendered chart of a run: panels on one time axis, crossed by the lines of the recovery
+ * milestones.
+ */
 export interface Timeline {
-  /** One drawing for each frame. */
+  /** Markup of two SVG drawings, one for wide screens and one for narrow ones. */
   readonly svg: string;
   readonly series: Series;
 }
 
-/** A stretch of a run to draw. `id` tells the timelines of a page apart. */
+/** A time range of a run to draw as a timeline. `id` must be unique within the page. */
 export interface Stretch {
   readonly id: string;
   readonly title: string;
@@ -75,7 +78,7 @@ function drawing(record: RunRecord, stretch: Stretch, series: Series, frame: Fra
   return svg(frame.width, bottom + 18, attributes, parts);
 }
 
-/** The marks that lie within the stretch, with their times. */
+/** Returns the recovery milestones that were reached within a time range, with their times. */
 export function marksWithin(
   marks: Marks,
   { fromMs, toMs }: Pick<Stretch, 'fromMs' | 'toMs'>,
@@ -86,7 +89,7 @@ export function marksWithin(
   });
 }
 
-/** Each mark has a line, and labels that would meet are one label. */
+/** Renders a vertical line for each recovery milestone. Labels that would overlap are merged. */
 function markLines(marks: Marks, time: TimeScale, bottom: number, width: number): string {
   const placed = marksWithin(marks, time)
     .map(({ id, atMs }) => ({ ids: [id], x: time.at(atMs) }))
@@ -95,7 +98,7 @@ function markLines(marks: Marks, time: TimeScale, bottom: number, width: number)
   const labels: Label[] = [];
   for (const { ids, x } of placed) {
     let next: Label = { ids, fromX: x, toX: x };
-    // A label that has grown may meet the one before it.
+    // A merged label is wider, and may now overlap the previous one.
     for (
       let last = labels.at(-1);
       last !== undefined && meet(last, next, width);
@@ -132,7 +135,7 @@ function centre(label: Label, width: number): number {
   return Math.min((label.fromX + label.toX) / 2, width - half(label));
 }
 
-/** T2 T3 T4 is told as T2-T4. */
+/** Formats milestone ids with ranges: T2, T3 and T4 become `T2–T4`. */
 function span(ids: readonly MarkId[]): string {
   const numbers = ids.map((id) => Number(id.slice(1))).sort((a, b) => a - b);
   const runs: [number, number][] = [];

@@ -2,15 +2,17 @@ import type { FaultSeen } from '../../plan/plan.ts';
 import type { RunRecord } from '../../run/record.ts';
 import { PLAN, type Row, recordOf, steady } from './records.ts';
 
-/** Both units are asked every 20 ms for 4 s and answer in 5, which makes 200 requests each. */
+/**
+ * Requests of a run without faults: 2 units each get one every 20 ms for 4 s, and answer in 5 ms.
+ */
 export const HEALTHY: readonly Row[] = [
   ...steady(1, 0, 4_000, 20, 5),
   ...steady(2, 0, 4_000, 20, 5),
 ];
 
 /**
- * hz1 goes at 1,000 and is back at 2,500. Unit 1 finds another leader at 1,400 and books again at
- * 1,450, slower until its leader is home at 3,000.
+ * A sample failover. Zone hz1 is lost at 1,000 ms and returns at 2,500. Unit 1 has a new leader at
+ * 1,400, books again at 1,450, and is slower until it fails back at 3,000.
  */
 export const FAILOVER_ROWS: readonly Row[] = HEALTHY.map((row) => {
   if (row.unit !== 1 || row.due < 1_000 || row.due >= 3_000) return row;

@@ -1,4 +1,6 @@
-/** A person sees the text of each element with a data-field. */
+/**
+ * Returns the visible text of each element of an HTML report that has a `data-field`, by that key.
+ */
 export function fieldsOf(page: string): Map<string, string> {
   const fields = new Map<string, string>();
   for (const [, name, text] of page.matchAll(/<\w+ data-field="([^"]+)">([^<]*)</g)) {
@@ -8,7 +10,7 @@ export function fieldsOf(page: string): Map<string, string> {
   return fields;
 }
 
-/** 1,234.5 ms is 1234.5, 99.5 % is 0.995, and never is null. */
+/** Parses a formatted value: `1,234.5 ms` is 1234.5, `99.5 %` is 0.995, and `never` is null. */
 export function numberOf(text: string): number | null {
   if (text === 'never') return null;
   const [, figure, unit] = /^(-?[\d,]+(?:\.\d+)?)(| %| ms| \/s)$/.exec(text) ?? [];
@@ -17,7 +19,7 @@ export function numberOf(text: string): number | null {
   return unit === ' %' ? Number((value / 100).toFixed(8)) : value;
 }
 
-/** The rows of the section "Checks", in the page's order. */
+/** Returns the rows of an HTML report's "Checks" section, in page order. */
 export function checksOf(
   page: string,
 ): { check: string; bound: string; measured: string; pass: boolean }[] {

@@ -4,8 +4,8 @@ import type { RunRecord } from '../../run/record.ts';
 import { testPlan } from '../../testing/plan.ts';
 
 /**
- * A request is told by its due time, the time of its answer (null means never) and its unit. It is
- * booked at once if nothing else is said.
+ * A request in a test's run: its scheduled time, the time of its answer (null for never) and its
+ * unit. By default it is booked on the first attempt.
  */
 export interface Row {
   readonly due: number;
@@ -15,7 +15,7 @@ export interface Row {
   readonly outcome?: number;
   readonly sent?: number;
   readonly retries?: number;
-  /** A request that was sent more than once was so as soon as it fell due, if nothing else is said. */
+  /** Time of the request's first retry, if it has any. Defaults to its scheduled time. */
   readonly again?: number;
   readonly transfers?: number;
 }
@@ -43,8 +43,7 @@ export function logOf(rows: readonly Row[]): RequestLog {
 }
 
 /**
- * A request of `unit` falls due every `everyMs` in [fromMs, toMs) and is answered `latencyMs`
- * later.
+ * Returns one request to `unit` every `everyMs` in [fromMs, toMs), each answered after `latencyMs`.
  */
 export function steady(
   unit: number,
@@ -65,7 +64,7 @@ export const PLAN: Plan = {
   seed: 7,
 };
 
-/** The run takes 4 s, and nothing bad is to be told of it but these requests. */
+/** Returns the record of a 4 s run with these requests, in which nothing else went wrong. */
 export function recordOf(rows: readonly Row[], change: Partial<RunRecord> = {}): RunRecord {
   return {
     mode: 'simulated',

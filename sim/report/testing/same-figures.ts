@@ -3,7 +3,7 @@ import { escaped } from '../html/html.ts';
 import type { JsonReport } from '../json.ts';
 import { checksOf, fieldsOf, numberOf } from './page-figures.ts';
 
-/** Every figure and word of the JSON line must stand on the page as it is there. */
+/** Asserts that the HTML report shows every value of the JSON report unchanged. */
 export function expectSameFigures(page: string, json: JsonReport): void {
   const fields = fieldsOf(page);
   const { advice, safety_only: isSafetyOnly, checks, latency_ms, ok, ...rest } = json;
