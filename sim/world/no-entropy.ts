@@ -64,8 +64,8 @@ export function withoutEntropy<Result>(run: () => Result): Result {
 }
 
 /**
- * Calls `run` with real clocks and randomness allowed again inside `withoutEntropy`. It is cheap
- * enough for progress displays.
+ * Calls `run` with real clocks and randomness allowed again inside `withoutEntropy`, for work that
+ * can't affect the simulation. It only sets a flag, and so is cheap.
  */
 export function withEntropy<Result>(run: () => Result): Result {
   const wasLifted = state.isLifted;
