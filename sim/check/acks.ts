@@ -1,12 +1,12 @@
 import type { ServerId } from '../../consensus/types.ts';
 
-/** A replica said in this term that its disk holds the leader's log up to this index. */
+/** A follower's acknowledgement, in `term`, that its disk has the leader's log up to `index`. */
 export interface Ack {
   readonly term: number;
   index: number;
 }
 
-/** Keeps the highest ack of each term that has left a replica. */
+/** Records the highest Raft append acknowledgement that each replica has sent in each term. */
 export class Acks {
   readonly #byUnit = new Map<number, Map<ServerId, Ack[]>>();
 

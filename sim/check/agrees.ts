@@ -18,8 +18,9 @@ const STATES =
   AccountBit.amountBlocked;
 
 /**
- * After the order that explains the history, the model has the balances, closed and blocked accounts and states
- * of holds that the books have. Other checks compare the copies of the books with each other.
+ * Checks that the reference model, after the serial order found for the history, has the same
+ * balances, closed and blocked accounts and states of pending transfers as the final books. It
+ * reads one replica per unit; another check compares the replicas.
  */
 export const agrees: Checker<CheckedHistory> = {
   name: 'reference agrees',
@@ -33,11 +34,14 @@ export const agrees: Checker<CheckedHistory> = {
   },
 };
 
+/**
+ * Describes each account whose balances or flags differ between the books and the reference model.
+ */
 function otherAccounts({ world }: CheckedHistory, ledger: ModelLedger): string[] {
   const images = unitNumbers(world).flatMap(
     (unit) => copiesOf(world, unit)[0]?.unit.books.load() ?? [],
   );
-  // The books have the blocks that stand, and no flags for them.
+  // The books store the account blocks (freezes) in force as rows, and not as flags of the account.
   const blocks = images.flatMap((image) => [...image.blocks]);
   const blockedOf = (id: bigint) =>
     blocks.reduce(
@@ -52,7 +56,7 @@ function otherAccounts({ world }: CheckedHistory, ledger: ModelLedger): string[]
       ),
     )
     .map((account) => ({ ...account, flags: account.flags | blockedOf(account.id) }));
-  // A spread account has a part in each unit.
+  // A spread (sharded) account has a part in each unit, so add up the parts.
   const parts = Map.groupBy(stored, ({ id }) => id);
   return [...ledger.accounts.values()].flatMap((must) => {
     const is = parts.get(must.id)?.reduce(added);
@@ -67,6 +71,9 @@ function added(a: AccountFields, b: AccountFields): AccountFields {
   return { ...a, ...Object.fromEntries(SUMS.map((sum) => [sum, a[sum] + b[sum]])) };
 }
 
+/**
+ * Describes each pending transfer whose state differs between the books and the reference model.
+ */
 function otherHolds(history: RunHistory, ledger: ModelLedger): string[] {
   return history.rows.flatMap(({ words, id, unit }) => {
     const state = words[TransferRowWord.pendingState]!;

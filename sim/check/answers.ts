@@ -5,12 +5,16 @@ import { unitNumbers } from './unit-copies.ts';
 
 export const ANSWERS = 'every server answers';
 
-/** Finding a leader takes some refusals, and one that is gone may have to be given up first. */
+/**
+ * Timeout of the probing lookups. A gateway may be redirected a few times before it finds a leader,
+ * and may first have to time out on a dead one.
+ */
 const ANSWER_US_MAX = 3_000_000;
 
 /**
- * Asks each server that runs for an account of each unit, once. Clients go on to another server
- * when one does not answer, so the load alone would not show a server that can't find a unit.
+ * Looks up one account of each unit through each running server, and reports the lookups that fail.
+ * The load alone would not reveal a server that can't reach a unit, because clients fail over to
+ * another server.
  */
 export function askEveryServer(
   world: World,

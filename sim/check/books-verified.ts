@@ -8,7 +8,10 @@ import type { BooksTables } from '../books/tables.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
-/** Each replica's rows pass `verify-books`, which also sees entries that no client has read. */
+/**
+ * Checks that each replica's books pass `verify-books`, which also covers index entries that no
+ * client has read.
+ */
 export const booksVerified: Checker<Pick<CheckedRun, 'world'>> = {
   name: 'books verified',
   check({ world }) {
@@ -25,6 +28,7 @@ export const booksVerified: Checker<Pick<CheckedRun, 'world'>> = {
   },
 };
 
+/** Runs the checks of `verify-books` on open books, and returns the first problem or null. */
 export function problemOf({ file, database }: BooksTables): string | null {
   const opened = new CheckedFile(file, { open: () => database });
   try {

@@ -4,60 +4,87 @@ import type { World } from '../world/world.ts';
 import type { Copies } from './unit-copies.ts';
 import type { Watch } from './watch.ts';
 
-/** The load of a checked run has ended, and its world has healed and settled. */
+/**
+ * A finished simulated run, as the checkers see it: the load has ended, the faults are healed and
+ * the cluster has settled.
+ */
 export interface CheckedRun extends CheckedHistory {
   readonly world: World;
   readonly load: RunningLoad;
-  /** The world was made with this watch. */
+  /** The observer that has seen all of the run's messages and applied entries. */
   readonly watch: Watch;
   readonly balances: TrialBalances;
-  /** A calm run has no planned faults. */
+  /** Whether the run's plan has no faults. */
   readonly isCalm: boolean;
-  /** Nothing but orders of operators was planned. */
+  /** Whether all planned faults are operator commands, so that nothing was made to fail. */
   readonly hasOnlyOrders?: boolean;
-  /** Each unit stands here as often as it lost its leader or got one since the load began. */
+  /** One unit number for each time that a unit lost or gained a leader since the load began. */
   readonly moved: readonly number[];
 }
 
-/** A run of real processes leaves this part behind too. */
+/**
+ * What the checks of the final books need: the replicas, and the requests that were sent. A run of
+ * real processes can supply it too.
+ */
 export interface CheckedBooks {
   readonly world: Copies;
   readonly load: Pick<RunningLoad, 'requests' | 'accounts' | 'wire'>;
 }
 
-/** With this part, too, the history of a run can be judged. */
+/**
+ * What the linearizability checks need: the final books, all requests and read results, and when
+ * rows were booked.
+ */
 export interface CheckedHistory extends CheckedBooks {
   readonly load: CheckedBooks['load'] & Pick<RunningLoad, 'readings'>;
   readonly timing: Timing;
 }
 
-/** Times are milliseconds from the start of the load. */
+/**
+ * Relates the ledger's timestamps to the clients' clock, which counts ms from the start of the
+ * load.
+ */
 export interface Timing {
-  /** No clock of a server was wrong. */
+  /** Whether no server's clock was made to jump or drift. */
   readonly doClocksAgree: boolean;
-  /** Guesses when a row was booked. Null means that it is older than the load. */
+  /**
+   * Estimates when a row was booked, in ms from the start of the load. Null if the row is older
+   * than the load.
+   */
   bookedMs(unit: number, rowTimestamp: bigint): number | null;
 }
 
-/** Each checker looks for one kind of wrong. */
+/** Checks one invariant after a run. */
 export interface Checker<Run = CheckedRun> {
   readonly name: string;
-  /** Some loads can't show right from wrong. Then the check is not made. */
+  /**
+   * Whether the run has anything that this checker can test. If not, the check is skipped. The
+   * default is true.
+   */
   appliesTo?(run: Run): boolean;
   check(run: Run): CheckResult;
 }
 
 export interface CheckResult {
   readonly findings: readonly Finding[];
-  /** This many things were looked at. A check that was never made has proved nothing. */
+  /** Number of items examined. A check that examined nothing has proved nothing. */
   readonly made: number;
-  /** Only the check that looks for acknowledged transfers gives this. */
+  /**
+   * Evidence that no acknowledged transfer was lost. Set only by the checker that looks them up.
+   */
   readonly acknowledged?: AcknowledgedProof;
 }
 
-/** One line a wrong is enough to fail, and of thousands the first ones tell as much. */
+/**
+ * Maximum findings listed per check. One is enough to fail the run, and the first few of thousands
+ * say as much as all.
+ */
 const FINDINGS_MAX = 20;
 
+/**
+ * Builds the result of the check named `check`, with a finding for each of the first messages in
+ * `wrong`.
+ */
 export function resultOf(check: string, made: number, wrong: readonly string[]): CheckResult {
   const findings = wrong.slice(0, FINDINGS_MAX).map((text) => ({ check, text }));
   if (wrong.length > FINDINGS_MAX) {
@@ -66,23 +93,27 @@ export function resultOf(check: string, made: number, wrong: readonly string[]):
   return { findings, made };
 }
 
+/** A violation that a check has found. */
 export interface Finding {
-  /** A check has a name such as `acknowledged transfers kept`. */
+  /** Name of the check, such as `acknowledged transfers kept`. */
   readonly check: string;
   readonly text: string;
 }
 
-/** No acknowledged transfer is lost if each was found by its id in the books of every replica. */
+/**
+ * Evidence that no acknowledged transfer was lost: how many were acknowledged, and how many of them
+ * were found by id in the books of every replica.
+ */
 export interface AcknowledgedProof {
   readonly acknowledged: number;
   readonly found: number;
-  /** At most 100 transfers are named that are missing, or stand with another content. */
+  /** Id and location of each transfer that is missing or stored with other content, up to 100. */
   readonly lost: readonly string[];
 }
 
 /**
- * No cent was lost or made if these sums over all accounts, clearing accounts among them, are
- * equal. They are in minor units.
+ * Totals over all accounts of one ledger in one unit, including its clearing accounts, in minor
+ * units. No money was lost or created if debits equal credits.
  */
 export interface MoneyProof {
   readonly ledger: number;
@@ -93,9 +124,13 @@ export interface MoneyProof {
   readonly creditsPending: bigint;
 }
 
-/** One wrong is enough to fail, and a broken run may give one an entry, so only so many are kept. */
+/**
+ * Maximum violations recorded per list. One is enough to fail, and a broken run may produce one for
+ * every log entry.
+ */
 const WRONG_MAX = 100;
 
+/** Appends the description of a violation to `list`, unless the list is full. */
 export function note(list: string[], text: string): void {
   if (list.length < WRONG_MAX) list.push(text);
 }

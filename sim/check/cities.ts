@@ -12,7 +12,10 @@ import { type Loss, lossOf } from './loss.ts';
 import { wrongEpochs } from './trial-balances.ts';
 import type { Watch } from './watch.ts';
 
-/** The loss that a server shows follows a change of its lines within this time, and some more a unit. */
+/**
+ * Maximum delay until the data loss that a server predicts for its promotion reflects a change of
+ * its network links. SHOWN_LAG_MS_PER_UNIT is added for each unit.
+ */
 const SHOWN_LAG_MS = 550;
 const SHOWN_LAG_MS_PER_UNIT = 5;
 
@@ -23,15 +26,19 @@ interface Promoted {
 }
 
 /**
- * Holds a promotion against what operators and programs were promised. That the successor's books are
- * whole, and have all that was answered before `resendFrom`, is shown by the usual checks.
+ * Checks a disaster promotion (one surviving server founds a new cluster) against what operators
+ * and clients were promised, such as the predicted data loss. The ordinary checks show that the new
+ * cluster's books are consistent, and have everything that was acknowledged before `resendFrom`.
  */
 export class CitiesWatch implements PromotionEvents {
   readonly #plan: Plan;
   readonly #world: World;
   readonly #load: RunningLoad;
   readonly #watch: Watch;
-  /** Each server has shown that it would keep all that was acknowledged before this time. */
+  /**
+   * For each server, the time before which it has reported that its promotion would lose no
+   * acknowledged write.
+   */
   readonly #keepsUntilMs = new Map<ServerId, number>();
   readonly #epochs = new Set<number>();
   readonly #wrongEpochs: string[] = [];
@@ -48,11 +55,15 @@ export class CitiesWatch implements PromotionEvents {
     this.#watch = watch;
   }
 
-  /** Call this every 100 ms. */
+  /**
+   * Samples the data loss that each server predicts for its promotion. After the promotion, checks
+   * the new epochs' trial balances instead. Call it every 100 ms.
+   */
   look(): void {
     const world = this.#world;
     if (this.#promoted !== null) {
-      // Machines keep only their newest seals, so the epochs across the cut can't wait for the end.
+      // State machines keep only their newest seals, so the epochs around the promotion must be
+      // checked now.
       if (world.host(this.#promoted.server).server !== null)
         this.#wrongEpochs.push(...wrongEpochs(world, this.#epochs));
       return;
@@ -62,7 +73,9 @@ export class CitiesWatch implements PromotionEvents {
     for (const { id, server, isPaused } of world.hosts) {
       const shown = isPaused ? undefined : server?.promotability;
       if (shown?.state !== 'promotable' || shown.lossMs === null) continue;
-      // Whether the first city has just gone on alone only the bucket knows, which a promotion asks.
+      // Skip estimates that promise nothing: those of a drifting clock, and a loss of 0 with an
+      // arbiter. Only the arbiter's bucket knows whether the first city has just continued alone,
+      // and a promotion reads it.
       if (shown.lossMs > 0 ? isDrifting : this.#plan.arbiter) continue;
       const untilMs = this.#nowMs - (shown.lossMs === 0 ? 0 : shown.lossMs + lagMs);
       this.#keepsUntilMs.set(id, Math.max(untilMs, this.#keepsUntilMs.get(id) ?? -Infinity));
@@ -101,7 +114,7 @@ export class CitiesWatch implements PromotionEvents {
     ];
   }
 
-  /** Call this once the run has settled. */
+  /** What the promotion has cost, for the run's report. Read it only after the run has settled. */
   get seen(): CitiesSeen {
     const { fromMs: _, ...loss } = this.#lost;
     return {
@@ -134,7 +147,10 @@ export class CitiesWatch implements PromotionEvents {
     return (this.#world.scheduler.nowUs - this.#load.startUs) / 1_000;
   }
 
-  /** A read may have shown something that is lost from the time at which any server applied it. */
+  /**
+   * Returns the simulated time at which any server first applied an entry that the promotion loses,
+   * or the current time if there is none. Later reads may have shown lost data.
+   */
   #firstLostUs({ units }: Survivor, cut: Cut): number {
     const times = units.map(({ unit, log, commit }) => {
       const [committed, end] = [this.#watch.logs.get(unit)!, cut.units[unit - 1]!.index];
@@ -169,7 +185,11 @@ export class CitiesWatch implements PromotionEvents {
     ];
   }
 
-  /** If a promotion is called lossless, or an arbiter has allowed it, the former cluster has committed nothing else. */
+  /**
+   * Checks for split brain: if the promotion was reported as lossless, or an arbiter allowed it
+   * without loss, the predecessor cluster must have committed nothing beyond what the promotion
+   * keeps. Returns the violations.
+   */
   #secondBank({ cut }: Promoted): string[] {
     const mayLose = this.#plan.faults.some(
       ({ what }) => 'acceptLoss' in what || what.kind === 'survive',

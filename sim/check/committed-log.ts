@@ -7,24 +7,27 @@ export interface CommittedEntry {
   readonly index: number;
   readonly term: number;
   readonly kind: number;
-  /** The payload is aligned to words. */
+  /** The entry's bytes, unpacked if it is a command of a ledger unit. Aligned to 4 bytes. */
   readonly payload: Uint8Array;
-  /** Each event has a result, sub-batch by sub-batch. An entry that was no command has none. */
+  /**
+   * The packed result of each event, in the order of the entry's sub-batches. Empty if the entry is
+   * not a command.
+   */
   readonly results: Uint32Array;
-  /** The first replica applied the entry at this time. */
+  /** Simulated time at which the first replica applied the entry. */
   readonly appliedUs: number;
 }
 
-/** The log has what the first replica applied, and all others are compared with that. */
+/**
+ * The reference log of one unit: each entry and its results as the first replica applied them.
+ * Every later replica is compared with it.
+ */
 export class CommittedLog {
-  /**
-   * Entries stand by their index. They are seen when they are applied, so none is missing because a
-   * log was compacted.
-   */
+  /** Entries by log index. They are recorded when applied, so log compaction removes none. */
   readonly #entries: (CommittedEntry | undefined)[] = [];
   /**
-   * Entries are copied into slabs, since two buffers an entry would be most of what the collector
-   * has to go through.
+   * Slab allocator for the copied payloads and results. Two buffers per entry would dominate
+   * garbage collection.
    */
   readonly #copies = new Slab();
   readonly #unpacker = new EntryUnpacker();
@@ -37,7 +40,10 @@ export class CommittedLog {
     return this.#entries[index];
   }
 
-  /** Entries come in the order of the log. An entry that nobody applied throws. */
+  /**
+   * Yields all entries in log order. Throws at a gap, which is an entry that no replica has
+   * applied.
+   */
   *all(): Generator<CommittedEntry> {
     for (let index = 1; index < this.#entries.length; index += 1) {
       const entry = this.#entries[index];
@@ -50,10 +56,14 @@ export class CommittedLog {
     for (const entry of this.all()) if (entry.kind === EntryKind.command) yield entry;
   }
 
-  /** The result says what differs from what another replica has applied there, or is null. */
+  /**
+   * Records an entry that a replica has applied. Returns how it differs from what another replica
+   * applied at that index, or null if it doesn't.
+   */
   add(entry: Entry, results: Results | null, nowUs: number): string | null {
     const { index, term, kind } = entry;
-    // Only the commands of a ledger's unit have results. They are kept as they were applied.
+    // Only the commands of a ledger unit have results. Their payloads are stored unpacked, as they
+    // were applied.
     const payload =
       results === null ? entry.payload : bytesOf(this.#unpacker.wordsOf(entry.payload));
     const known = this.#entries[index];
@@ -79,7 +89,7 @@ export class CommittedLog {
     return null;
   }
 
-  /** The copy has whole words. */
+  /** Copies `bytes` into the slab, padded to whole 32-bit words. */
   #copyOf(bytes: Uint8Array): Uint32Array {
     const copy = this.#copies.take(Math.ceil(bytes.length / 4));
     bytesOf(copy).set(bytes);

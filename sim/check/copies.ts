@@ -8,7 +8,10 @@ const NAME = 'copies equal';
 const PAGE_ROWS = 20_000;
 const LAST_TIMESTAMP = (1n << 63n) - 1n;
 
-/** Copies of a unit that stand at the same index have the same state, digest, accounts and rows. */
+/**
+ * Checks that all replicas of a unit are at the same log index, and have the same state, digest,
+ * accounts and rows.
+ */
 export const copies: Checker<Pick<CheckedBooks, 'world'>> = {
   name: NAME,
   check({ world }) {
@@ -18,7 +21,8 @@ export const copies: Checker<Pick<CheckedBooks, 'world'>> = {
       const [first, ...others] = copiesOf(world, unit);
       if (first === undefined) continue;
       wrong.push(...differsFromMachine(first));
-      // A promoted server has no other to be compared with.
+      // A single promoted server has no other replica to compare with, so count the comparison with
+      // its own memory.
       if (world.hosts.length === 1) made += 1;
       for (const other of others) {
         if (other.unit.machine.index !== first.unit.machine.index) {
@@ -35,7 +39,10 @@ export const copies: Checker<Pick<CheckedBooks, 'world'>> = {
   },
 };
 
-/** The copy has folded all of its log. */
+/**
+ * Compares a replica's books with its in-memory state, and returns the difference if there is one.
+ * The replica must have written back all of its log.
+ */
 function differsFromMachine({ server, unit: { unit, machine, books } }: Copy): string[] {
   const image = books.load();
   if (image.index === machine.index && image.digest === machine.digest) return [];
@@ -52,10 +59,13 @@ function differences(first: Copy, other: Copy): string[] {
   return row === null ? [] : [`${where} the row of ${row}`];
 }
 
-/** The text holds everything but the rows. */
+/**
+ * Serializes all of the books except the transfer rows, so that two replicas can be compared as
+ * strings.
+ */
 export function stateText(books: Pick<Books, 'load'>): string {
   const { accounts, opened, decisions, channels, seals, maxTransferId, ...plain } = books.load();
-  // The greatest id may be retired, and forgotten by some.
+  // With an archive horizon the greatest id may be retired, and some replicas may have deleted it.
   const greatest = plain.horizon ?? maxTransferId;
   const rest = [opened, decisions, channels, seals, greatest, plain.slots ?? []];
   const words = [...accounts, ...rest];
@@ -64,7 +74,9 @@ export function stateText(books: Pick<Books, 'load'>): string {
   return `${numbers.join(',')};${words.map((piece) => piece.join(',')).join(';')}`;
 }
 
-/** The row's timestamp tells which one differs first. Null means that none does. */
+/**
+ * Returns the timestamp of the first row in which two books differ, or null if all rows are equal.
+ */
 export function differentRow(a: Pick<Books, 'scan'>, b: Pick<Books, 'scan'>): bigint | null {
   let fromTimestamp = 0n;
   for (;;) {

@@ -11,8 +11,9 @@ import { idsIn } from './transactions.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
 /**
- * No file of any server has the text of a note whose erasure was acknowledged, nor that of another
- * attempt at its transfer. A text that was sent again may stay until the next erasure.
+ * Checks that no file of any server contains the text of a transfer note whose erasure was
+ * acknowledged, or that of another attempt at the same transfer. A text that was sent again may
+ * remain until the next erasure.
  */
 export const erasedEverywhere: Checker<CheckedRun> = {
   name: 'erased notes in no file',
@@ -22,7 +23,10 @@ export const erasedEverywhere: Checker<CheckedRun> = {
   },
 };
 
-/** No file of any server has the text of a note that the books have deleted, unless it was sent again. */
+/**
+ * Checks that no file of any server contains the text of a transfer note that archiving has
+ * deleted, unless a client sent it again later.
+ */
 export const archivedEverywhere: Checker<CheckedRun> = {
   name: 'archived notes in no file',
   appliesTo: ({ world, load }) => world.backup.askedUs.size > 0 && load.notes.share > 0,
@@ -54,7 +58,10 @@ function filesWith({ members }: World, names: ReadonlySet<string>): string[] {
   );
 }
 
-/** Gives the files of the log, and those of the books with their WALs and other generations. */
+/**
+ * Yields the name and content of each of a server's files: those of the log, and those of each
+ * unit's books, including WALs and snapshots being received.
+ */
 function* filesOf({ disk, books }: Host): Generator<[name: string, bytes: Uint8Array]> {
   for (const name of disk.list()) yield [name, disk.peek(name)];
   for (const [unit, { file }] of books) {
@@ -63,6 +70,10 @@ function* filesOf({ disk, books }: Host): Generator<[name: string, bytes: Uint8A
   }
 }
 
+/**
+ * Returns the names of the transfer notes whose texts must be in no file any more, because they
+ * were erased.
+ */
 function goneNames(run: CheckedRun): ReadonlySet<string> {
   const { requests, readings, wire, notes } = run.load;
   const erased = erasedTimes(run);
@@ -81,7 +92,10 @@ function goneNames(run: CheckedRun): ReadonlySet<string> {
   return new Set([...names].filter((name) => !late.has(name)));
 }
 
-/** An attempt that its client has given up may reach a unit at any time. */
+/**
+ * Returns the names of the transfer notes in all entries that were first applied at or after
+ * `fromMs`. An attempt that its client has abandoned may still reach a unit at any time.
+ */
 function committedFrom({ watch, load }: CheckedRun, fromMs: number): string[] {
   return [...watch.logs.values()]
     .flatMap((log) => [...log.commands()])

@@ -8,20 +8,25 @@ import type { Acks } from './acks.ts';
 import { note } from './checker.ts';
 
 /**
- * Judges what commits rest on, and whom a leader begins to count on. It goes by the acks that have
- * left each server, never by what the leader believes; Promises holds those acks against the disks.
+ * Checks during a run that each committed entry is durable in enough zones or cities, and that a
+ * server has caught up before commits depend on it. The evidence is the acks that each server has
+ * sent, never the leader's view of its peers. `PromiseWatch` checks those acks against the disks.
  */
 export class Footing {
   readonly wrongCommits: string[] = [];
   readonly wrongChanges: string[] = [];
+  /**
+   * Commits that the server in the far city was missing while the arbiter's record said that both
+   * cities have all.
+   */
   readonly wrongBoth: string[] = [];
   bothSeen = 0;
   commitsSeen = 0;
   changesSeen = 0;
   readonly #acks: Acks;
-  /** The last committed membership of these units asks for two cities. */
+  /** Units whose last committed membership requires commits in two cities. */
   readonly #inTwoCities = new Set<number>();
-  /** Each unit's last commit, and a way to tell who holds it by now. */
+  /** Each unit's last committed index, with a test of whether a server has that entry by now. */
   readonly #last = new Map<number, { index: number; holds(server: { id: ServerId }): boolean }>();
   readonly #changes = new Set<string>();
 
@@ -29,7 +34,11 @@ export class Footing {
     this.#acks = acks;
   }
 
-  /** Call this when the first replica applies the entry. `hasLed` tells of its term and later ones. */
+  /**
+   * Checks that a newly committed entry is durable in two zones, or in two cities if required. Call
+   * it when the first replica applies the entry. `hasLed` says whether a server has led in the
+   * entry's term or a later one.
+   */
   committed(
     world: World,
     applier: ServerId,
@@ -44,14 +53,15 @@ export class Footing {
       (hasLed(id) && durableAtLeader(world.host(id), unit) >= index);
     const holders = world.places.filter(holds);
     const zones = [...new Set(holders.map(({ zone }) => zone))];
-    // A cluster of one zone promises no more.
+    // A cluster with a single zone promises only one.
     const isInOneZone = zones.length < Math.min(2, world.topology.zones.length);
     const isInOneCity = zones.every((zone) => world.cityOf(zone) === world.cityOf(zones[0]!));
     this.commitsSeen += 1;
     this.#last.set(unit, { index, holds });
     const { newest } = world.bucket;
     if (newest !== null) this.#judgeBoth(world, newest, unit);
-    // A waiver commits in one city, and so do the entries before it, once the arbiter allows that.
+    // With an arbiter, commits in one city can be legal: the entry that waives the rule, and those
+    // before it.
     if (isInOneZone || (isInOneCity && this.#inTwoCities.has(unit) && newest === null))
       note(
         this.wrongCommits,
@@ -67,7 +77,10 @@ export class Footing {
       for (const unit of this.#last.keys()) this.#judgeBoth(world, record, unit);
   }
 
-  /** While the newest record of the arbiter in force says `both`, the far server has every commit. */
+  /**
+   * Checks that the server in the far city has the unit's last commit, as it must while the newest
+   * record of the current arbiter says `both`.
+   */
   #judgeBoth(
     world: World,
     { says, after, far, number, generation }: ArbiterRecord,
@@ -81,7 +94,10 @@ export class Footing {
     note(this.wrongBoth, `unit ${unit}, entry ${last.index} is committed, ${text}`);
   }
 
-  /** A leader sends entries. Each change of members is judged when it first leaves its author. */
+  /**
+   * Inspects a leader's append message. Each membership change is checked once, when its author
+   * first sends it: a new voter, or a newly required second city, must have caught up.
+   */
   appended(world: World, unit: number, { from, term, entries }: Append): void {
     for (const { kind, index, term: ofEntry, payload } of entries) {
       if (kind !== EntryKind.membership || ofEntry !== term) continue;
@@ -109,7 +125,10 @@ export class Footing {
   }
 }
 
-/** True if some server knows that the cluster has dropped or changed this setting of the arbiter. */
+/**
+ * Whether the cluster has dropped or changed this generation of the arbiter setting, according to
+ * the most up-to-date registry replica.
+ */
 function hasLeft({ machines, successor, topology }: World, generation: number): boolean {
   const registries = machines.flatMap(({ id, server }) =>
     id === successor || server === null ? [] : [server.registry],
@@ -118,7 +137,10 @@ function hasLeft({ machines, successor, topology }: World, generation: number): 
   return newest.layout?.arbiter?.generation !== generation;
 }
 
-/** A leader sends no ack, so it is asked. One that has ended or leads no more is taken to hold all. */
+/**
+ * Returns the index up to which a leader's own log is durable. It is read from Raft's status,
+ * because a leader sends no acks. Infinity if the server is down or no longer leads.
+ */
 function durableAtLeader(host: Host, unit: number): number {
   const peers = groupOf(host, unit)?.raft.status().peers;
   return peers?.find(({ id }) => id === host.id)?.match ?? Number.POSITIVE_INFINITY;

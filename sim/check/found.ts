@@ -9,10 +9,11 @@ import { idText } from './serial/story.ts';
 import { acknowledgedMs, idsIn } from './transactions.ts';
 
 /**
- * A look-up finds a transfer once a client was told of it, or a statement or another look-up has
- * shown it. It finds it as the books have it, and never pending again after it was seen ended. Of
- * two transfers with one id it finds the same one each time, once both are booked and
- * until one may be archived.
+ * Checks lookups of transfers by id:
+ * - A transfer is found once it was acknowledged, or a statement or another lookup has shown it.
+ * - It is found as the final books have it, and never as pending after a read showed it resolved.
+ * - Of two transfers with one id, the same one is found each time, from when both are booked until
+ *   one may be archived.
  */
 export const found: Checker<CheckedHistory> = {
   name: 'booked transfers found',
@@ -60,7 +61,10 @@ export const found: Checker<CheckedHistory> = {
   },
 };
 
-/** Tells for each id when the first read ended that showed it so. */
+/**
+ * Returns, by transfer id, when the first read ended that showed the transfer in a state that
+ * satisfies `matches`.
+ */
 function firstShown(
   { load: { requests, readings } }: CheckedHistory,
   isSo: (transfer: SeenTransfer) => boolean,
@@ -76,7 +80,10 @@ function firstShown(
   return times;
 }
 
-/** Tells when each booked transfer with this id was acknowledged. */
+/**
+ * Returns when each booked transfer with this id was first acknowledged, in ms. Infinity means
+ * never.
+ */
 function toldTimes({ rowsById, senders }: RunHistory, id: bigint): number[] {
   return (rowsById.get(id) ?? []).flatMap((row) => {
     const sent = senders.get(row);

@@ -23,16 +23,22 @@ import {
   transactionsOf,
 } from './transactions.ts';
 
-/** Clocks that agree may still differ by this much. */
+/** Tolerated difference between clocks in a run without clock faults. */
 const CLOCK_ERROR_MS = 50;
 
-/** The rows of one transfer or expiry. They are the same row if both accounts are in one unit. */
+/**
+ * The debit row and the credit row of one transfer or expiry. They are one row if both accounts are
+ * in the same unit.
+ */
 interface Sides {
   readonly debit: Row;
   readonly credit: Row;
 }
 
-/** Joins what clients sent and were told with the rows of the final books. */
+/**
+ * The input of the linearizability check for one run: joins the clients' requests and responses
+ * with the rows of the final books.
+ */
 export class RunHistory implements History {
   readonly accounts: readonly AccountFields[];
   readonly transactions: Sent[] = [];
@@ -40,10 +46,10 @@ export class RunHistory implements History {
   readonly given: Given[] = [];
   readonly rows: readonly Row[];
   readonly rowsById: ReadonlyMap<bigint, readonly Row[]>;
-  /** The transaction that each row of a transfer books. */
+  /** Maps each transfer row to the client transaction that booked it. */
   readonly senders = new Map<Row, Sent>();
   readonly sharedIds: ReadonlySet<bigint>;
-  /** What is wrong with the rows, whatever their order. */
+  /** Violations that the rows show regardless of any order, such as a half-booked transfer. */
   readonly wrong: string[] = [];
   readonly #timing: CheckedHistory['timing'];
 
@@ -55,7 +61,8 @@ export class RunHistory implements History {
     this.sharedIds = sharedIdsOf(run.load);
     const all = transactionsOf(run.load);
     const outside = this.#outsidePromise(all);
-    // Of transactions with one id and content, the one that was told `created` gets the rows.
+    // Of several transactions with the same id and content, the one that got `created` claims the
+    // rows first.
     const byClaim = Map.groupBy(all, (sent) =>
       sent.answers.some(({ statuses }) => statuses[0] === TransferStatus.created)
         ? 0
@@ -68,14 +75,19 @@ export class RunHistory implements History {
     keepRequestOrder(this.transactions);
   }
 
-  /** The model has each id once, so a shared one is made unique by the account of its home. */
+  /**
+   * Returns the id under which the reference model knows a transfer. The model allows each id once,
+   * so an id that unrelated transfers share is extended by the debit account, or by the credit
+   * account if the debit account is spread (sharded).
+   */
   modelIdOf(id: bigint, { debit, credit }: TransferFields): bigint {
     return this.sharedIds.has(id) ? id + ((isSpread(debit) ? credit : debit) << 128n) : id;
   }
 
   /**
-   * Nothing is promised of the results of imports, or of ids that are shared by unrelated accounts
-   * (docs/concepts/guarantees.md); nor then of what takes an id of theirs.
+   * Returns the transactions whose results are not guaranteed to be linearizable
+   * (docs/concepts/guarantees.md): imports, those with an id that is shared by unrelated accounts,
+   * and later ones that reuse an id of any of these.
    */
   #outsidePromise(all: readonly Sent[]): ReadonlySet<Sent> {
     const ids = new Set<bigint>();
@@ -91,6 +103,10 @@ export class RunHistory implements History {
     return outside;
   }
 
+  /**
+   * Assigns to a transaction the rows that booked it, if the books have all of them, and records
+   * the booking for the search.
+   */
   #claimRows(sent: Sent, isOutside: boolean): void {
     const members = sent.events.flatMap((event) => this.#sidesOf(event) ?? []);
     if (members.length < sent.events.length) return;
@@ -130,8 +146,9 @@ export class RunHistory implements History {
   }
 
   /**
-   * A transaction takes effect with its first row. An end of a hold that the debit account's unit
-   * books first takes effect when the other unit follows.
+   * Guesses a transaction's position in the serial order from its earliest row. A single post, void
+   * or expiry (`isEnd`) uses its credit row, because it takes effect only when the credit account's
+   * unit follows.
    */
   #hintOf(members: readonly Sides[], isEnd: boolean): Hint {
     const { credit } = members[0]!;
@@ -146,7 +163,7 @@ export class RunHistory implements History {
     return { ...record, id: id!, pendingId: pendingId! };
   }
 
-  /** Returns the row of a hold in the unit of one of its later rows. */
+  /** Returns the row that created the pending transfer `id`, in the same unit as the given row. */
   holdRowOf(id: bigint, { unit }: Row): Row | undefined {
     return this.rowsById
       .get(id)
@@ -197,7 +214,11 @@ function isSame(a: Row, b: Row): boolean {
   return a.words.subarray(0, TransferWord.timestamp).every((word, i) => word === b.words[i]);
 }
 
-/** Independent events of a request are booked in any order, and the model gets them in theirs. */
+/**
+ * Reassigns the order hints within each request that ran alone on its accounts, so that they follow
+ * the request's order. Units may book independent events in any order, but the model must take them
+ * as sent.
+ */
 function keepRequestOrder(transactions: readonly Sent[]): void {
   const ordered = transactions.filter(
     (sent, i) => sent.follows !== null || transactions[i + 1]?.follows === sent,

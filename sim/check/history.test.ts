@@ -38,7 +38,10 @@ function booksOfUnit1() {
   return run.world.host(1).server!.unit(1)!.books;
 }
 
-/** The first row of this leg is replaced by what `change` makes of a copy. */
+/**
+ * Returns the run with its first row of one of these kinds replaced by the result of `change` on a
+ * clone.
+ */
 function withRow(legs: readonly number[], change: (row: Uint32Array) => Uint32Array[]): CheckedRun {
   const books = booksOfUnit1();
   const scan = (query: ScanQuery) => {
@@ -67,7 +70,7 @@ function withReading(
 }
 
 describe('a contended run', () => {
-  it('passes every check of its history, and has something for each', () => {
+  it('passes every check of its history, and each check examines something', () => {
     for (const checker of [...CHECKERS_OF_HISTORY, sweepsEnd]) {
       const { findings, made } = checker.check(run);
       expect(findings).toEqual([]);
@@ -136,7 +139,7 @@ describe('the checks of a history find', () => {
     expect(wrongIn(posted)).toMatch(/^reference agrees: #\S+ in unit 1 is not/);
   });
 
-  it('a balance that its transfers do not give', () => {
+  it('a balance that does not match its transfers', () => {
     const books = booksOfUnit1();
     const image = books.load();
     const accounts = [...image.accounts].map((piece) => piece.with(AccountWord.creditsPosted, 1));
@@ -149,7 +152,7 @@ describe('the checks of a history find', () => {
   it.each([
     [false, /^accounts read as booked: .*never had/],
     [true, /^consistent reads whole: /],
-  ])('money in a read that never was (consistent: %s)', (isConsistent, text) => {
+  ])('a read with a balance that never existed (consistent: %s)', (isConsistent, text) => {
     const change = ({ accounts }: Reading) => ({
       accounts: accounts.map((one) => ({ ...one, debitsPending: 1n })),
     });

@@ -37,7 +37,10 @@ export { LIVENESS, settle } from './settle.ts';
 export { Watch } from './watch.ts';
 export { noGoingBack, oneLeader } from './watched.ts';
 
-/** These checks compare what clients saw with one sequential ledger, and with the final books. */
+/**
+ * The checks that compare what clients saw with a sequential reference ledger, and with the final
+ * books.
+ */
 export const CHECKERS_OF_HISTORY: readonly Checker<CheckedHistory>[] = [
   linearizable,
   agrees,
@@ -46,7 +49,7 @@ export const CHECKERS_OF_HISTORY: readonly Checker<CheckedHistory>[] = [
   found,
 ];
 
-/** Checks are made in this order, after the run has settled. */
+/** The checks of every simulated run. They run in this order after the cluster has settled. */
 export const CHECKERS: readonly Checker[] = [
   oneLeader,
   leadersStay,
@@ -77,5 +80,8 @@ export const CHECKERS: readonly Checker[] = [
   nothingRefused,
 ];
 
-/** These checks need no more than the books of every copy. */
+/**
+ * The checks that need only the replicas' final books and the clients' requests, so that they also
+ * work for real servers.
+ */
 export const CHECKERS_OF_BOOKS: readonly Checker<CheckedBooks>[] = [copies, money, kept];

@@ -2,15 +2,22 @@ import type { CheckedHistory } from './checker.ts';
 import { RunHistory } from './history-of-run.ts';
 import { type Found, findOrder } from './serial/search.ts';
 
+/** A run's client history, and the result of the search for a serial order that explains it. */
 export interface Judgement {
   readonly history: RunHistory;
-  /** Null if the rows are wrong in themselves, so that no order was looked for. */
+  /**
+   * Result of the search for a serial order. Null if the rows are invalid in any order, so that
+   * there was no search.
+   */
   readonly found: Found | null;
 }
 
 const JUDGED = new WeakMap<CheckedHistory, Judgement>();
 
-/** Several checks share the history of a run and its order, so they are worked out once. */
+/**
+ * Builds a run's history and searches for its serial order. The result is cached, because several
+ * checks need it.
+ */
 export function judgementOf(run: CheckedHistory): Judgement {
   let judgement = JUDGED.get(run);
   if (judgement === undefined) {

@@ -12,9 +12,9 @@ const LOST_MAX = 100;
 const ROWS_A_LOOK_UP = 4_096;
 
 /**
- * Each transfer that a client knows to be booked stands in the books of every copy of its units, as
- * it was sent, and none that was refused or never begun does. A request that ended without an
- * answer may stand or not.
+ * Checks that each acknowledged transfer is in the books of every replica of its units, as it was
+ * sent, and that no refused or unsent one is. A transfer whose outcome the client never learned may
+ * be there or not.
  */
 export const kept: Checker<CheckedBooks> = {
   name: NAME,
@@ -31,7 +31,10 @@ export const kept: Checker<CheckedBooks> = {
   },
 };
 
-/** The record wants this proof also where the check was not made. */
+/**
+ * Looks up all acknowledged transfers in the books, and counts those found. The run's report needs
+ * this also if the run broke off before the checks.
+ */
 export function acknowledgedProof(
   world: CheckedBooks['world'],
   load: CheckedBooks['load'],
@@ -49,7 +52,7 @@ function proofOf({ acknowledged, lost, lostTransfers }: LookedUp): AcknowledgedP
 
 interface LookedUp {
   acknowledged: number;
-  /** Look-ups are counted over all copies. */
+  /** Number of lookups, summed over all replicas. */
   made: number;
   lost: string[];
   lostTransfers: Set<bigint>;
@@ -70,14 +73,15 @@ function lookUpAll({ world, load }: CheckedBooks): LookedUp {
   const byUnit = new Map(unitNumbers(world).map((unit) => [unit, [] as Transfer[]]));
   for (const sent of transactionsOf(load)) {
     const isBooked = sent.answers.some(saysBooked);
-    // Nobody can tell by a shared id which transfer is in the books, nor which hold was ended.
+    // With a shared id it is unknown which transfer is in the books, or which pending transfer was
+    // resolved.
     if ((sent.isUnknown && !isBooked) || namesAny(sent, shared)) continue;
     for (const [member, event] of sent.events.entries()) {
       const home = load.accounts.unitOf[load.wire.debitOf(sent.row, sent.first + member)]!;
       const far = load.accounts.unitOf[load.wire.creditOf(sent.row, sent.first + member)]!;
       const transfer = { sent, member, isBooked };
       byUnit.get(home)!.push(transfer);
-      // Nobody finds the far side of a post or void by its id.
+      // The credit side of a post or void cannot be looked up by its id.
       if (far !== home && !has(event, Flag.post | Flag.void)) byUnit.get(far)!.push(transfer);
       if (isBooked) found.acknowledged += 1;
     }
@@ -87,7 +91,9 @@ function lookUpAll({ world, load }: CheckedBooks): LookedUp {
   return found;
 }
 
-/** A transfer of which a client knows whether it is booked. */
+/**
+ * A transfer whose client knows whether it was booked. `member` is its index in the chain `sent`.
+ */
 interface Transfer {
   readonly sent: Sent;
   readonly member: number;
@@ -123,7 +129,10 @@ function lookUpIn(
   }
 }
 
-/** A repetition is told the time of the first request. */
+/**
+ * Whether every response that acknowledged the transaction reported the `stored` timestamp. A
+ * repeated request must get the timestamp of the original.
+ */
 function wasTold({ answers }: Sent, stored: bigint): boolean {
   return answers.filter(saysBooked).every(({ timestamp }) => (timestamp ?? stored) === stored);
 }

@@ -5,8 +5,9 @@ import { storyOf } from './serial/story.ts';
 import { idsIn } from './transactions.ts';
 
 /**
- * One sequential ledger gives every answer that clients got, and books what the books have, in an
- * order in which all that was answered before a request began comes before it.
+ * Checks linearizability: some serial order of all transactions, consistent with real time, must
+ * make the sequential reference ledger return every response that clients got, and book what the
+ * final books contain.
  */
 export const linearizable: Checker<CheckedHistory> = {
   name: 'histories linearizable',
@@ -22,6 +23,10 @@ export const linearizable: Checker<CheckedHistory> = {
   },
 };
 
+/**
+ * Checks that each consistent read shows a set of whole transactions, so never half of a transfer
+ * or chain.
+ */
 export const consistentReads: Checker<CheckedHistory> = {
   name: 'consistent reads whole',
   appliesTo(run) {

@@ -5,14 +5,19 @@ import type { CheckedBooks } from './checker.ts';
 import { isBookedAs, namesAny, sharedIdsOf, transactionsOf } from './transactions.ts';
 import { allRowsOf, copiesOf } from './unit-copies.ts';
 
+/** The acknowledged transfers that a disaster promotion has lost. */
 export interface Loss extends Pick<CitiesSeen, 'lost' | 'rpoMs' | 'refusedAgain' | 'twoBanksMs'> {
-  /** The first lost transfer was acknowledged at this time. Infinity means that none is lost. */
+  /**
+   * When the first lost transfer was acknowledged, in ms from the start of the load. Infinity if
+   * none was lost.
+   */
   readonly fromMs: number;
 }
 
 /**
- * Finds what a promotion has lost, from the successor's final books. A transfer is lost unless they
- * have it with the timestamp that the former cluster told: one that was booked anew has a later one.
+ * Measures what a disaster promotion has lost, from the new cluster's final books. A transfer is
+ * lost unless they contain it with the timestamp that the predecessor cluster reported: one that
+ * was resent and booked again has a later timestamp.
  */
 export function lossOf({ world, load }: CheckedBooks, promotedMs: number): Loss {
   const { requests, accounts, wire } = load;

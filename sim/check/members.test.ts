@@ -18,14 +18,14 @@ function found(...changes: readonly [voters: number[], follows: number][]): stri
   return members.check(run).findings.map(({ text }) => text);
 }
 
-it('a change of members may follow no older entry of the registry than the one before', () => {
+it('a membership change may not follow an older registry entry than the previous change', () => {
   expect(found([[1, 3, 4], 2], [[2, 3, 4], 2], [[1, 3, 4], 5])).toEqual([]);
   expect(found([[1, 3, 4], 5], [[2, 3, 4], 2])).toEqual([
     'unit 1, entry 2: it follows entry 2 after 5',
   ]);
 });
 
-it('nor leave a zone half of the votes where fewer would do', () => {
+it('a membership change may not give a zone half of the votes if fewer voters would avoid it', () => {
   expect(found([[1, 2, 3, 4], 2])).toEqual([
     'unit 1, entry 1: of the voters 1, 2, 3, 4 half are in one zone',
   ]);
@@ -34,7 +34,7 @@ it('nor leave a zone half of the votes where fewer would do', () => {
   expect(found([[1, 2, 3, 4], 0])).toEqual([]);
 });
 
-it('voters that an older release chose may stand until votes change hands', () => {
+it('voters that an older release chose are accepted until the voters change', () => {
   expect(found([[1, 2, 3, 4], 0], [[1, 2, 3, 4], 2], [[1, 3, 4], 2])).toEqual([]);
   expect(found([[1, 3, 4], 0], [[1, 2, 3, 4], 2])).toHaveLength(1);
 });

@@ -9,9 +9,11 @@ import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { unitNumbers } from './unit-copies.ts';
 
 /**
- * Each change of a unit's members follows an entry of the registry that is no older than that of
- * the change before. One that chooses voters leaves no zone half of the votes that could do with
- * less, and a placed unit that could lose any zone stays so unless it loses a server.
+ * Checks every committed Raft membership change:
+ * - It implements a registry entry that is no older than that of the previous change.
+ * - New voters don't put half of the votes in one zone if a subset of them could avoid that.
+ * - A placed unit that could survive the loss of any zone still can, unless one of its voters was
+ *   removed from the cluster.
  */
 export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
   name: 'members as the registry names them',
@@ -30,8 +32,8 @@ export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
         made += 1;
         if (follows < before) wrong.push(`${text}: it follows entry ${follows} after ${before}`);
         before = follows;
-        // The founders follow no entry, and all vote. That may stand for a while, since new
-        // learners come in before any vote changes hands.
+        // The initial membership follows no registry entry, and all founders vote. That may last
+        // for a while, because new learners are added before any vote moves.
         const isChosen = follows > 0 && voters.join() !== votersBefore.join();
         const isWorse =
           placementOf(world.topology, unit) !== undefined &&
@@ -46,14 +48,17 @@ export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
 };
 
 /**
- * All groups have the members and the commit rule that the registry names, only those servers have
- * a replica, and any one zone may be lost.
+ * Whether every Raft group has the members and the commit rule that the cluster registry specifies,
+ * only those servers have a replica, and the loss of any one zone is survivable.
  */
 export function membersAreThere(world: World): boolean {
   return misplaced(world) === null;
 }
 
-/** Names the first group that is not as membersAreThere wants it, or gives null. */
+/**
+ * Describes the first Raft group whose replicas, voters or commit rule are not yet as the cluster
+ * registry specifies, or returns null.
+ */
 export function misplaced(world: World): string | null {
   const { topology } = world;
   const inTwoCities = topology.layout?.survives === 'city';
@@ -83,6 +88,10 @@ export function misplaced(world: World): string | null {
   return null;
 }
 
+/**
+ * Whether a change of voters gives one zone half of the votes where none had that before, although
+ * no earlier voter was removed from the cluster.
+ */
 function isStepBack(
   world: World,
   before: readonly ServerId[],
@@ -99,6 +108,7 @@ function isSettled(world: World, membership: Membership): boolean {
   return hasOneZone || !hasHalfInOneZone(world, membership.voters);
 }
 
+/** Whether one zone has half of the votes although a subset of these voters could avoid that. */
 function canDoWithLess(world: World, voters: readonly ServerId[]): boolean {
   const places = world.places.filter(({ id }) => voters.includes(id));
   return hasHalfInOneZone(world, voters) && zoneSafeVoters(places) !== null;

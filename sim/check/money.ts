@@ -6,8 +6,9 @@ import { type Copies, copiesOf, unitNumbers } from './unit-copies.ts';
 const NAME = 'money kept';
 
 /**
- * In each copy of each unit debits equal credits, pending and posted, over all accounts. Between
- * two units the clearing accounts net to zero, for no crossing is open in a settled run.
+ * Checks that money is conserved. In each replica, debits equal credits, both pending and posted.
+ * The clearing accounts of any two units net to zero, because no cross-unit transfer is in flight
+ * once a run has settled.
  */
 export const money: Checker<Pick<CheckedBooks, 'world'>> = {
   name: NAME,
@@ -29,7 +30,8 @@ export const money: Checker<Pick<CheckedBooks, 'world'>> = {
 };
 
 /**
- * The record has a proof for each ledger and unit, from the books of the first server that runs.
+ * Returns the debit and credit totals of each ledger in each unit, from the unit's first running
+ * replica, for the run's report.
  */
 export function moneyProofs(world: Copies): MoneyProof[] {
   return unitNumbers(world).flatMap((unit) => {
@@ -60,7 +62,9 @@ function unbalanced(where: string, { byLedger }: Pick<UnitSums, 'byLedger'>): st
   return wrong;
 }
 
-/** Every pair is looked at in both directions. */
+/**
+ * Describes each pair of units whose clearing accounts don't match. Both directions are checked.
+ */
 function unclearedPairs(units: readonly UnitBooks[]): string[] {
   const wrong: string[] = [];
   for (const home of units) {
@@ -78,6 +82,10 @@ function unclearedPairs(units: readonly UnitBooks[]): string[] {
   return wrong;
 }
 
+/**
+ * Describes how the sending unit's clearing account (`home`) differs from the receiving unit's
+ * (`far`), or returns null if they match.
+ */
 export function uncleared(home: Sums, far: Sums): string | null {
   const pending = home.creditsPending - far.debitsPending;
   if (pending !== 0n) return `${pending} more is pending at home`;

@@ -2,10 +2,16 @@ import type { ServerId } from '../../consensus/types.ts';
 import type { Layout, Topology } from '../../server/core/topology.ts';
 import { note } from './checker.ts';
 
-/** Judges each layout that the registry decides on. */
+/**
+ * Checks each placement of replicas that the cluster registry decides: only one replica at a time
+ * may move to a server, or away from it.
+ */
 export class Moves {
   readonly wrong: string[] = [];
-  /** Several copies leave one server at once. That is right only if the server is silent. */
+  /**
+   * Cases in which several replicas leave one server at once. That is allowed only if the server is
+   * unresponsive, so these count as violations only in a run without failures.
+   */
   readonly leavingTogether: string[] = [];
   made = 0;
   #last: Layout | undefined;

@@ -12,12 +12,15 @@ import { RequestKind, type Requests } from '../load/requests.ts';
 import type { CheckedBooks } from './checker.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
-/** A unit's accounts lead by id to the time of their creation. */
+/**
+ * Creation timestamps of a unit's accounts, by account id. Both are 32-bit words joined as text.
+ */
 type Times = ReadonlyMap<string, string>;
 
 /**
- * All accounts of a chain must be there, in every unit if they are spread, or none. If a client was
- * told that they are, all must be, and it must know when the first was created.
+ * Checks that chains of new accounts are atomic, and returns the violations. Either all accounts of
+ * a chain exist (a spread account in every unit) or none. If they were acknowledged, all must
+ * exist, and the reported timestamp must be that of the first.
  */
 export function wrongNewAccounts({
   world,
@@ -51,14 +54,18 @@ export function wrongNewAccounts({
   return wrong;
 }
 
+/** What became of all requests that create the same set of new accounts. */
 interface Asked {
-  /** The clients of these requests know that the accounts are there. */
+  /** Indexes of the requests that were acknowledged. */
   readonly told: number[];
-  /** The accounts were asked for one by one, and nobody knows how far that has come. */
+  /**
+   * Whether a request that creates the accounts one by one, not as a chain, neither succeeded nor
+   * was refused. Only some of them may exist then, so the check for all or none is skipped.
+   */
   isLeft: boolean;
 }
 
-/** Requests for the same accounts stand together, by the row that first asked. */
+/** Groups the requests that create the same accounts, by the index of the first such request. */
 function askedFor(requests: Requests): ReadonlyMap<number, Asked> {
   const asked = new Map<number, Asked>();
   for (let row = 0; row < requests.count; row += 1) {

@@ -26,7 +26,7 @@ it('transfers are in the log as often as clients have sent them, and no more', (
   ]);
 });
 
-it('is not looked at where faults make clients and servers ask again', () => {
+it('is skipped in runs whose faults make clients and servers retry', () => {
   const run = loadedRun(testPlan({}, 50));
   expect([true, false].map((isCalm) => once.appliesTo?.({ ...run, isCalm }))).toEqual([
     true,

@@ -14,18 +14,24 @@ import { NONE, RequestKind } from '../load/requests.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import type { CommittedEntry } from './committed-log.ts';
 
-/** A request may be asked again just as its answer comes, but that is rare. */
+/**
+ * Highest tolerated ratio of executions to client sends. It is above 1 because a server may retry
+ * just as the response arrives.
+ */
 const TIMES_MAX = 1.2;
 
 /**
- * Servers do what they are asked about as often as they are asked. One that repeats what only waits
- * makes it wait longer, until nothing else is done any more. Only single transfers within a unit
- * are counted, since others take several steps. Where a unit has answered that one must wait, that
- * try is not counted: the unit has asked for the next.
+ * Checks for retry amplification: servers must execute a transfer about as often as clients sent
+ * it. Retrying work that is merely queued makes it wait longer, until nothing else gets done. Only
+ * single transfers within one unit are counted, because others take several steps. An attempt that
+ * the unit told to wait is not counted, because the unit has asked for the retry.
  */
 export const once: Checker<Pick<CheckedRun, 'isCalm' | 'load' | 'watch'>> = {
   name: 'work done once',
-  /** After a fault work may have to be done again, and some loads have nothing that is counted. */
+  /**
+   * Skips runs with faults, after which work may have to be redone, and runs without a countable
+   * transfer.
+   */
   appliesTo({ isCalm, load }) {
     return isCalm && timesAsked(load).some((times) => times > 0);
   },
@@ -41,7 +47,10 @@ export const once: Checker<Pick<CheckedRun, 'isCalm' | 'load' | 'watch'>> = {
   },
 };
 
-/** Repetitions count for their first row. Rows with 0 are not looked at. */
+/**
+ * Returns how often clients sent each simple single-unit transfer, by request index. Repetitions
+ * count for the original request. All other requests have 0, and are ignored.
+ */
 function timesAsked({ requests, accounts }: CheckedRun['load']): Uint32Array {
   const asked = new Uint32Array(requests.count);
   for (let row = 0; row < requests.count; row += 1) {
@@ -55,7 +64,7 @@ function timesAsked({ requests, accounts }: CheckedRun['load']): Uint32Array {
   return asked;
 }
 
-/** Counts the transfers of an entry that are looked at. */
+/** Counts how many of the tracked transfers (those with a nonzero `sends`) a log entry executes. */
 function countOf(
   { payload, results }: CommittedEntry,
   { wire }: CheckedRun['load'],
@@ -77,7 +86,10 @@ function countOf(
   return counted;
 }
 
-/** A transfer waits for undecided money, and an import also for an earlier one of its request. */
+/**
+ * Whether a result tells the gateway to retry later: the transfer depends on undecided cross-unit
+ * transfers, or is an import that waits for an earlier one of its request.
+ */
 function mustWait(status: number, flags: number): boolean {
   const isImport = (flags & SubBatchFlag.imported) !== 0;
   return status === InternalStatus.undecided || (isImport && status === InternalStatus.in_flight);

@@ -3,8 +3,8 @@ import { type Checker, resultOf } from './checker.ts';
 import { unitNumbers } from './unit-copies.ts';
 
 /**
- * A server that the registry does not name for a unit has no replica of it, no books, whole or half
- * built, and no entry in the log that a restart would read from its disk.
+ * Checks that a server to which the cluster registry does not assign a unit has nothing left of it:
+ * no replica, no complete or partial books, and no log entry that a restart would read.
  */
 export const nowhereElse: Checker = {
   name: 'units nowhere else',
@@ -30,8 +30,8 @@ export const nowhereElse: Checker = {
         const where = `unit ${unit}, server ${id}`;
         if (server?.unit(unit) !== undefined) wrong.push(`${where}: it has a replica`);
         if (books.has(unit)) wrong.push(`${where}: it has books`);
-        // Damage that nobody has read yet may hide the record that dropped the entries. A start then
-        // drops them again, since the votes file tells of the deletion.
+        // Undetected corruption may hide the record that dropped the entries. The next start drops
+        // them again, because the votes file records the deletion.
         const isDroppedAtStart = log.rot !== null && stored.copy === 'deleted';
         if (stored.lastIndex() >= stored.firstIndex() && !isDroppedAtStart)
           wrong.push(`${where}: its log has entries up to ${stored.lastIndex()}`);

@@ -31,7 +31,7 @@ describe('promises kept', () => {
     ['all of it is there', {}],
     ['it is in a later term, whose leader may have taken entries back', { term: 4, lastIndex: 2 }],
     ['it knows that rot took entries', { lastIndex: 2, recovery: { held: null, goal: 0 } }],
-  ])('takes a start where %s', (_, status) => {
+  ])('accepts a start where %s', (_, status) => {
     const promises = promised();
     promises.started(1, startedWith(status));
     promises.started(2, startedWith({ term: 0 }));
@@ -49,7 +49,7 @@ describe('promises kept', () => {
     expect(promises.wrong.join()).toContain(text);
   });
 
-  it('finds a second vote in a term, its own candidacy too, and lets what is older come later', () => {
+  it('finds a second vote in a term, including a candidacy, and accepts a late message of an older term', () => {
     const promises = promised();
     promises.sent(1, 4, voteReply(3, 3, false));
     promises.sent(1, 4, voteReply(3, 2));

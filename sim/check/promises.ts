@@ -1,23 +1,29 @@
 import type { Message, ServerId } from '../../consensus/types.ts';
 import type { Group } from '../../server/core/replication/group.ts';
 
-/** A replica will never take back what it has told others. */
+/** What one replica has told its peers in Raft messages, and so must never forget. */
 interface Promise {
-  /** This is the highest term in which the replica said anything that had to wait for its disk. */
+  /**
+   * Highest term in which the replica sent a vote, a vote request or an ack, all of which must be
+   * durable first.
+   */
   term: number;
-  /** The last vote was given in this term. */
+  /** Term of the replica's latest vote. */
   voteTerm: number;
   vote: ServerId;
-  /** The replica said in this term that its log equals the leader's, up to this index. */
+  /**
+   * Latest term in which the replica acknowledged entries. `ackIndex` is the highest index that it
+   * acknowledged in that term.
+   */
   ackTerm: number;
   ackIndex: number;
 }
 
 /**
- * Compares what replicas promise in messages with what they know of it after a restart: term and
- * vote, and acknowledged entries. A promise counts from the moment at which it leaves the server.
- * Messages of one turn leave peer by peer, so one peer may hear an older term after another has
- * heard a newer one.
+ * Checks Raft's persistence rules: after a restart, a replica must still have the term, the vote
+ * and the entries that its messages have promised, and it never votes twice in a term. A promise
+ * counts once its message leaves the server. Messages leave peer by peer, so an older term may be
+ * sent after a newer one.
  */
 export class Promises {
   readonly wrong: string[] = [];
@@ -73,8 +79,8 @@ export class Promises {
   }
 
   /**
-   * Only in a later term may a leader have taken back what a replica had acknowledged before its
-   * restart.
+   * Checks a restarted replica against its earlier promises. Acknowledged entries may be missing
+   * only in a later term, whose leader may have truncated them.
    */
   started(server: ServerId, { unit, raft }: Group): void {
     const promise = this.#byReplica.get(`${server} ${unit}`);
@@ -88,7 +94,8 @@ export class Promises {
       const was = `its vote for ${promise.vote} in term ${term}`;
       this.#note(server, unit, `it starts with a vote for ${vote}, and has forgotten ${was}`);
     }
-    // A replica knows what rot took, and gets it back before it counts again.
+    // A recovering replica knows that corruption took entries, and refetches them before it counts
+    // again.
     if (recovery === null && term === promise.ackTerm && lastIndex < promise.ackIndex) {
       const acked = `${promise.ackIndex}, which it acknowledged in term ${term}`;
       this.#note(server, unit, `it starts with entries up to ${lastIndex}, not ${acked}`);

@@ -17,15 +17,17 @@ import { type Version, versionsOf } from './versions.ts';
 interface Read extends Span {
   readonly client: number;
   readonly seen: SeenAccount;
-  /** A statement was asked for from this timestamp on. If it `isCut`, its next page is archived. */
+  /** Timestamp from which the statement was requested, or 0 for no bound. */
   readonly since: bigint;
+  /** Whether the statement ends early because its next page is archived. */
   readonly isCut: boolean;
 }
 
 /**
- * Only what may overdraw takes an account beyond its limit, and each plain read shows its account as it was after one of
- * its rows: with all that was acknowledged or read before the read began, and with nothing that was
- * asked for after it ended.
+ * Checks that ordinary account reads are linearizable, and that balance limits hold. A read must
+ * show the account as it was after one of its rows, with everything that was acknowledged or read
+ * before the read began, and nothing that was requested after it ended. Only an overdrawing
+ * transfer or the freeze of an amount may take an account beyond its limit.
  */
 export const reads: Checker<CheckedHistory> = {
   name: 'accounts read as booked',
@@ -79,7 +81,11 @@ function breaksLimit(account: AccountFields, before: Version, version: Version):
   return !has(unpackTransfer(version.row!.words, 0), Flag.overdrawing | Flag.blockingAmount);
 }
 
-/** The oldest version that fits a read leaves the most room for all others, so one pass decides. */
+/**
+ * Matches each read of one account to a version of the account, and describes the reads that fit
+ * none. A greedy pass suffices: the oldest version that fits a read constrains the later reads
+ * least.
+ */
 function wrongReads(
   history: RunHistory,
   versions: readonly Version[],
@@ -90,7 +96,8 @@ function wrongReads(
     const sent = row === null ? undefined : history.senders.get(row);
     return sent === undefined || namesAny(sent, history.sharedIds) ? undefined : sent;
   });
-  // Whatever ends in the moment in which a read begins is concurrent with it.
+  // The stable sort puts starts first, so whatever ends just as a read begins is concurrent with
+  // it.
   const events = [
     ...all.map((read) => ({ atMs: read.fromMs, begins: read })),
     ...all.map((read) => ({ atMs: read.toMs, ends: read })),

@@ -1,6 +1,9 @@
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 
-/** A load with notes gets no error but that a server is away or busy, also during an upgrade. */
+/**
+ * Checks that a load with transfer notes gets only transient errors (server unavailable or busy),
+ * even during a rolling upgrade.
+ */
 export const nothingRefused: Checker<CheckedRun> = {
   name: 'only new features need the new release',
   appliesTo: ({ load }) => load.notes.share > 0,

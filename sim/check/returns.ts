@@ -7,21 +7,22 @@ import type { CommittedLog } from './committed-log.ts';
 
 interface Deleted {
   readonly host: Host;
-  /** The copy had acknowledged this committed entry. */
+  /** The last committed entry that the deleted replica is known to have acknowledged. */
   readonly held: LogPosition;
   isBack: boolean;
 }
 
 /**
- * A server that has deleted its copy of a unit may have been counted for commits. If the unit
- * returns, it knows how far its log went, and votes for no log that ends before that.
+ * Checks that a server remembers a replica that it has deleted, because commits may have counted on
+ * it. If the server gets the unit again, it must know how far the old log went, and vote for no
+ * candidate whose log ends earlier.
  */
 export class Returns {
   readonly wrong: string[] = [];
   made = 0;
   readonly #acks: Acks;
   readonly #deleted = new Map<string, Deleted>();
-  /** Each candidate's log ended here when it asked for votes in a term. */
+  /** End of each candidate's log when it requested votes, keyed by `server unit term`. */
   readonly #candidates = new Map<string, LogPosition>();
 
   constructor(acks: Acks) {
@@ -33,7 +34,7 @@ export class Returns {
       term,
       index: Math.min(index, log?.lastIndex ?? 0),
     }));
-    // An ack of a term surely covers an entry of the same term.
+    // An ack proves that the replica had a committed entry only if that entry is of the ack's term.
     const held = places.findLast(({ term, index }) => log?.at(index)?.term === term);
     if (held !== undefined) this.#deleted.set(`${host.id} ${unit}`, { host, held, isBack: false });
   }
@@ -51,14 +52,17 @@ export class Returns {
     this.#judge(deleted, unit, end, 'it votes for a log that ends at');
   }
 
-  /** A vote that would show the loss is asked for very seldom, so the new replica is looked at too. */
+  /**
+   * Checks how far the recreated replica believes that its log once went. Watching its votes is not
+   * enough, because an election that would expose the loss is rare.
+   */
   #cameBack(deleted: Deleted, unit: number): void {
     const status = deleted.host.server?.unit(unit)?.group.raft.status();
     if (status === undefined) return;
     deleted.isBack = true;
     const { recovery, term, lastIndex } = status;
     const known = recovery === null ? { term, index: lastIndex } : recovery.held;
-    // A replica that can't tell how far its log went votes for nobody.
+    // A replica that doesn't know how far its log went votes for nobody.
     if (known !== null) this.#judge(deleted, unit, known, 'it would vote for a log that ends at');
   }
 

@@ -7,18 +7,25 @@ import { allRowsOf, copiesOf, unitNumbers } from './unit-copies.ts';
 const PAGE_ROWS = 20_000;
 const LAST_TIMESTAMP = (1n << 63n) - 1n;
 
-/** A row of the final books. */
+/**
+ * A row of a unit's final books: a transfer, one side of it, or a related event such as an expiry.
+ */
 export interface Row {
   readonly words: Uint32Array;
   readonly unit: number;
+  /** A `RowKind`. */
   readonly leg: number;
   readonly id: bigint;
+  /** Estimated time of the booking, in ms from the start of the load. */
   readonly hintMs: number;
-  /** The place among the rows of all units, by `hintMs`. */
+  /** Position among the rows of all units, sorted by estimated booking time. */
   rank: number;
 }
 
-/** Reads the rows of one copy of each unit. Those of each unit stay in their order. */
+/**
+ * Reads all rows booked since the load began, from one replica of each unit, sorted by estimated
+ * booking time. Rows of one unit keep their order.
+ */
 export function rowsOf({ world, timing }: CheckedHistory): Row[] {
   const rows: Row[] = [];
   for (const unit of unitNumbers(world)) {

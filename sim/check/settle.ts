@@ -8,26 +8,30 @@ import { copiesOf, unitNumbers } from './unit-copies.ts';
 export const LIVENESS = 'alive after heal';
 
 const SECOND_US = 1_000_000;
-/** Conditions are looked at only so often, since a look costs more than an event. */
+/** Simulated time between two polls of a condition. A poll costs more than a simulation event. */
 const LOOK_US = 10_000;
 /**
- * Requests get longer than their own patience after all faults have ended, so that none is given up
- * for the bound's sake.
+ * Time allowed for outstanding requests to end after all faults have. It covers the clients' whole
+ * retry window, so that this bound cuts no request short.
  */
 const ANSWERED_SECONDS = 60;
 /**
- * The supervisor's pause is part of this time, and each replaced server is a change of all groups.
+ * Time allowed for all servers to run again. It includes the supervisor's restart delay, and a
+ * membership change of every Raft group for each replaced server.
  */
 const RUNNING_SECONDS = 20;
 const LED_SECONDS = 10;
 const SETTLED_SECONDS = 60;
 const RULES_SECONDS = 10;
 /**
- * A clock may have been ahead, and a unit's time never goes back, so a pending transfer may expire
- * later than after its time-out.
+ * Time allowed for pending transfers to expire, on top of their timeout. Expiry can be late,
+ * because a clock may have run ahead and a unit's time never goes back.
  */
 const ENDED_SECONDS = 30;
-/** One leader a server goes home every half second, and each first waits for a steady peer. */
+/**
+ * Base time allowed for leadership to return to the preferred servers. Each server hands over one
+ * unit every 0.5 s, and first waits until the peer is stable.
+ */
 const HOME_SECONDS = 20;
 const HOME_SECONDS_A_UNIT = 0.5;
 
@@ -36,17 +40,18 @@ export interface Settled {
   readonly made: number;
 }
 
+/** A condition that the cluster must reach within `seconds` of simulated time. */
 interface Step {
   readonly what: string;
   readonly seconds: number;
   readonly done: () => boolean;
-  /** Says what is amiss if the step is not done in time. */
+  /** Describes what is still wrong if the condition is not reached in time. */
   readonly amiss?: () => string | null;
 }
 
 /**
- * Runs a world whose load has stopped and whose faults have all ended until everything is as it
- * should be. Findings name what was not within its bound.
+ * Checks liveness: runs the cluster, after its load and faults have ended, until it has fully
+ * recovered. Returns a finding for each condition that was not reached within its time limit.
  */
 export function settle({ world, load, balances }: CheckedRun): Settled {
   const homeSeconds = HOME_SECONDS + HOME_SECONDS_A_UNIT * world.topology.units;
@@ -69,7 +74,7 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
     { what: 'all expired that was pending', seconds: endedSeconds, done: () => allEnded(world) },
     { what: 'all books equal', seconds: SETTLED_SECONDS, done: () => settled(world) },
     {
-      // A change whose operator has given up may come true late.
+      // A change that its operator has given up on may still take effect late.
       what: 'all at rest together',
       seconds: SETTLED_SECONDS,
       done: () => allRun(world) && membersAreThere(world) && settled(world),
@@ -77,7 +82,7 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
     },
     ...(world.backup.askedUs.size > 0 ? [allArchived(world)] : []),
     ...(load.notes.share > 0 ? [erasuresDone(world)] : []),
-    // Damage to free pages shows only when they are written.
+    // Corruption of free pages is detected only when they are written.
     {
       what: 'all books still sound',
       seconds: SETTLED_SECONDS,
@@ -92,7 +97,10 @@ function allSound({ members }: World): boolean {
   return members.every(({ books }) => [...books.values()].every(({ isSound }) => isSound));
 }
 
-/** Each replica has the registry's horizon, and has deleted what lies behind it. */
+/**
+ * Returns the condition that each replica has the registry's archive horizon, and has deleted the
+ * rows behind it.
+ */
 function allArchived(world: World): Step {
   const isDone = ({ server, books }: Host) =>
     server?.units.every(
@@ -103,7 +111,7 @@ function allArchived(world: World): Step {
   return { what: 'all deleted that is archived', seconds: SETTLED_SECONDS, done };
 }
 
-/** Each server's metric says that its files have no erased note. */
+/** Returns the condition that each server reports no erased transfer note left in its files. */
 function erasuresDone(world: World): Step {
   const isDone = () => world.members.every(({ server }) => server?.erasuresPending === 0);
   const done = () => isDone() && membersAreThere(world) && settled(world);
@@ -111,8 +119,9 @@ function erasuresDone(world: World): Step {
 }
 
 /**
- * The zone of a server that leads is lost while nothing else is under way, so that no other sync
- * helps those who take over. A zone is spared if it is a unit's second city and commits need that.
+ * Kills a leader's whole zone while the cluster is idle, and returns a finding unless all units get
+ * a leader again. Idleness matters, because no unrelated disk sync then helps the election. A zone
+ * is spared if commits need two cities and would have only one without it.
  */
 export function loseIdleLeader(world: World): readonly Finding[] {
   const zone = world.hosts.find(
@@ -133,6 +142,10 @@ function isSecondCity(world: World, zone: string): boolean {
   });
 }
 
+/**
+ * Runs the simulation until the goal is reached or its time is up. Returns a finding in the second
+ * case.
+ */
 function take(world: World, { what, seconds, done, amiss }: Step): Finding[] {
   const { scheduler } = world;
   const endUs = scheduler.nowUs + seconds * SECOND_US;
@@ -145,7 +158,9 @@ function take(world: World, { what, seconds, done, amiss }: Step): Finding[] {
   return [{ check: LIVENESS, text }];
 }
 
-/** Requests that nobody waits for must not stay in memory. */
+/**
+ * Whether no server still holds a request in memory. Requests that nobody waits for must not leak.
+ */
 function nothingHeld({ hosts }: World): boolean {
   return hosts.every(({ server }) => {
     if (server === null) return true;
@@ -154,6 +169,7 @@ function nothingHeld({ hosts }: World): boolean {
   });
 }
 
+/** Whether each unit is led by its preferred server, and by no other. */
 export function leadersAreHome(world: World): boolean {
   return unitNumbers(world).every((unit) =>
     copiesOf(world, unit).every(
@@ -162,7 +178,10 @@ export function leadersAreHome(world: World): boolean {
   );
 }
 
-/** A leader that forgets to expire a pending transfer holds its customers' money. */
+/**
+ * Whether no pending transfer with a timeout is left. A leader that forgets to expire one keeps a
+ * customer's money reserved.
+ */
 function allEnded(world: World): boolean {
   return unitNumbers(world).every((unit) =>
     copiesOf(world, unit).every((copy) => copy.unit.machine.nextDeadline === null),
@@ -170,8 +189,8 @@ function allEnded(world: World): boolean {
 }
 
 /**
- * Every copy has applied and folded the same entries, its log holds no other, and no crossing is
- * open.
+ * Whether the replicas of each unit have all applied and written back the same entries, their logs
+ * have no others, and no cross-unit transfer is in flight.
  */
 export function settled(world: World): boolean {
   return unitNumbers(world).every((unit) => {
@@ -179,7 +198,7 @@ export function settled(world: World): boolean {
     return all.every(
       ({ unit: { machine, books, group } }) =>
         machine.index === all[0]!.unit.machine.index &&
-        // Servers that all start anew stand at the same entry before any of them knows what is
+        // After a restart of all servers, their indexes are equal even before any knows what is
         // committed.
         group.raft.status().lastIndex === machine.index &&
         books.index() === machine.index &&
@@ -194,7 +213,7 @@ function allRun({ members, topology }: World): boolean {
   );
 }
 
-/** Units go by the newest rules that all servers know. */
+/** Whether each unit has switched to the newest rule version that all servers support. */
 function allRaised(world: World): boolean {
   const known = Math.min(...world.members.map(({ release }) => release.ruleVersion));
   return unitNumbers(world).every((unit) =>

@@ -3,14 +3,20 @@ import { clusterOf } from '../plan/cluster.ts';
 import type { Plan } from '../plan/plan.ts';
 import { type Checker, resultOf } from './checker.ts';
 
-/** Gives the checks that a plan with spare units gets besides the usual ones. */
+/**
+ * Returns the additional checks for a plan with spare units (nearly empty shards reserved for
+ * growth).
+ */
 export function spareCheckers(plan: Plan): Checker[] {
   if (plan.spareUnits === undefined) return [];
   const grows = plan.drill === 'grow' && plan.units - plan.spareUnits === 1;
   return [sameSlots(plan), ...(grows ? [grown(plan)] : [])];
 }
 
-/** Restarts, repairs and a promotion leave the map as it was. answers.ts asks the gateways. */
+/**
+ * Checks that the map from hash slots to units is still the initial one in every registry replica
+ * and in all books, despite restarts, repairs and promotions. answers.ts covers the gateways' maps.
+ */
 function sameSlots({ units, spareUnits }: Plan): Checker {
   const founded = slotOwners(units, spareUnits).join();
   return {
@@ -37,7 +43,10 @@ function sameSlots({ units, spareUnits }: Plan): Checker {
   };
 }
 
-/** No new server has ever had unit 1, and unit 2 shares none of its servers. */
+/**
+ * Checks that the cluster grew without moving data: no added server has ever had unit 1, and unit 2
+ * shares no server with unit 1.
+ */
 function grown(plan: Plan): Checker {
   const founders = clusterOf(plan).servers.map(({ id }) => id);
   return {

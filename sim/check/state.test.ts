@@ -24,7 +24,7 @@ function booksOf(server: number, unit: number) {
   return run.world.host(server).server!.units[unit - 1]!.books;
 }
 
-/** The first row of one account has another word in the books of this copy. */
+/** Returns the run with one word of an account's row changed in this replica's books. */
 function withWord(server: number, unit: number, word: number): CheckedRun {
   const books = booksOf(server, unit);
   const image = books.load();
@@ -52,7 +52,7 @@ function texts(found: { readonly findings: readonly { readonly text: string }[] 
 }
 
 describe('money kept', () => {
-  it('is so in a run where all went well', () => {
+  it('passes in a correct run', () => {
     const { findings, made } = money.check(run);
     expect(findings).toEqual([]);
     expect(made).toBeGreaterThan(3 * 40);
@@ -62,17 +62,17 @@ describe('money kept', () => {
     expect(proof!.debitsPosted).toBeGreaterThan(0n);
   });
 
-  it('is not so when one copy has a cent too much', () => {
+  it('fails when one replica has a cent too much', () => {
     const wrong = withWord(3, 2, AccountWord.creditsPosted);
     expect(texts(money.check(wrong))).toMatch(/unit 2, server 3.*debits \d+, credits \d+/);
   });
 
-  it('is not so when a hold has no other side', () => {
+  it('fails when a pending transfer has only one side', () => {
     const wrong = withWord(2, 1, AccountWord.debitsPending);
     expect(texts(money.check(wrong))).toContain('pending debits 1, credits 0');
   });
 
-  it('is not so when what one unit sent is not what the other received', () => {
+  it('fails when what one unit sent is not what the other received', () => {
     const none = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
     const home = { ...none, creditsPosted: 70n, creditsPending: 5n };
     const far = { ...none, debitsPosted: 70n, debitsPending: 5n };
@@ -82,25 +82,25 @@ describe('money kept', () => {
   });
 });
 
-describe('copies equal', () => {
-  it('is so in a run where all went well', () => {
+describe('replicas equal', () => {
+  it('passes in a correct run', () => {
     expect(copies.check(run)).toEqual({ findings: [], made: 4 });
   });
 
-  it('is not so when one account of one copy differs', () => {
+  it('fails when one account of one replica differs', () => {
     expect(texts(copies.check(withWord(2, 1, AccountWord.debitsPosted)))).toContain(
       'servers 1 and 2 differ in their accounts',
     );
   });
 
-  it('is not so when the digests differ', () => {
+  it('fails when the digests differ', () => {
     const { machine } = run.world.host(2).server!.units[1]!;
     const wrong = withCopy(run, 2, 2, { machine: changing(machine, { digest: 'f00d' }) });
     expect(texts(copies.check(wrong))).toContain('servers 1 and 2 differ in their digests');
     expect(texts(copies.check(wrong))).toContain('books and its memory differ');
   });
 
-  it('is not so when a row is missing', () => {
+  it('fails when a row is missing', () => {
     const books = booksOf(3, 1);
     const scan = (query: Parameters<typeof books.scan>[0]) => books.scan(query).slice(1);
     const wrong = withCopy(run, 3, 1, { books: changing(books, { scan }) });
@@ -109,7 +109,7 @@ describe('copies equal', () => {
 });
 
 describe('acknowledged transfers kept', () => {
-  it('is so in a run where all went well', () => {
+  it('passes in a correct run', () => {
     const { findings, made } = kept.check(run);
     expect(findings).toEqual([]);
     const proof = acknowledgedProof(run.world, run.load);
@@ -118,7 +118,7 @@ describe('acknowledged transfers kept', () => {
     expect(made).toBeGreaterThan(3 * proof.acknowledged);
   });
 
-  it('is not so when one copy has lost one', () => {
+  it('fails when one replica has lost one', () => {
     const wrong = withLookUp(2, 1, () => null);
     expect(texts(kept.check(wrong))).toMatch(
       /acknowledged, but not in the books: 0x.* of server 2/,
@@ -129,7 +129,7 @@ describe('acknowledged transfers kept', () => {
     expect(proof.lost).toHaveLength(1);
   });
 
-  it('is not so when one stands with another amount', () => {
+  it('fails when one is stored with another amount', () => {
     const wrong = withLookUp(1, 2, (found) => {
       const row = (found as Uint32Array).slice();
       row[TransferWord.amount]! += 1;
@@ -138,7 +138,7 @@ describe('acknowledged transfers kept', () => {
     expect(texts(kept.check(wrong))).toContain('not in the books');
   });
 
-  it('is not so when a refused one is booked', () => {
+  it('fails when a refused one is booked', () => {
     const { requests } = run.load;
     const row = requests.outcome.indexOf(Outcome.ok);
     requests.status[row] = TransferStatus.exceeds_credits;
@@ -148,7 +148,7 @@ describe('acknowledged transfers kept', () => {
 });
 
 describe('chains of new accounts', () => {
-  /** The newest account of the copy is not in its books. */
+  /** Returns the run with the newest account missing from a replica's books. */
   function withoutNewest(unit: number): CheckedRun {
     const books = booksOf(1, unit);
     const image = books.load();
@@ -158,7 +158,7 @@ describe('chains of new accounts', () => {
     return withCopy(run, 1, unit, { books: changing(books, { load }) });
   }
 
-  it('are refused now and then, and asked for by two at once', () => {
+  it('are sometimes refused, and sometimes requested by two clients at once', () => {
     const { kind, outcome, of, count } = run.load.requests;
     const rows = Array.from({ length: count }, (_, row) => row);
     const asked = rows.filter((row) => kind[row] === RequestKind.accounts);
@@ -166,7 +166,7 @@ describe('chains of new accounts', () => {
     expect(asked.some((row) => of[row] !== NONE)).toBe(true);
   });
 
-  it('are found out where an account of one is missing', () => {
+  it('fail the check if one of their accounts is missing', () => {
     expect(texts(kept.check(withoutNewest(1)))).toMatch(
       /accounts of request \d+ are there: .*false/,
     );
@@ -174,7 +174,7 @@ describe('chains of new accounts', () => {
 });
 
 describe('alive after heal', () => {
-  it('is not so while a server that should lead is down', () => {
+  it('fails while a server that should lead is down', () => {
     const dead = loadedRun(testPlan({ perSecond: 20 }, 100), (world) => world.kill(2));
     expect(texts(settle(dead))).toContain('all leaders home');
   });

@@ -2,7 +2,7 @@ import { u128At } from '../../ledger/books/settle-cut.ts';
 import { ACCOUNT_ROW_WORDS, AccountWord } from '../../ledger/layout.ts';
 import type { Books } from '../../server/core/books/books.ts';
 
-/** The four balances are added up over some accounts, in minor units. */
+/** Totals of the four balances over a set of accounts, in minor units. */
 export interface Sums {
   debitsPending: bigint;
   debitsPosted: bigint;
@@ -19,9 +19,12 @@ export const NO_SUMS: Sums = {
 
 export interface UnitSums {
   readonly accounts: number;
-  /** Ledgers ascend, and their sums have the clearing accounts too. */
+  /** Totals of each ledger, including its clearing accounts, in ascending order of ledger. */
   readonly byLedger: readonly (readonly [ledger: number, sums: Sums])[];
-  /** Clearing accounts alone are added up by `ledger:other unit`. Most pairs have one. */
+  /**
+   * Totals of the clearing accounts only, keyed by `ledger:other unit`. Most keys have a single
+   * account.
+   */
   readonly clearing: ReadonlyMap<string, Sums>;
 }
 
@@ -41,8 +44,8 @@ export function sumsOf(books: Pick<Books, 'load'>): UnitSums {
 }
 
 /**
- * The id of a clearing account is 2^128 - 2^64 + (ledger << 32 | other << 16 | number). A client's
- * account gives null.
+ * Returns `ledger:other unit` for a clearing account, or null for a client's account. A clearing
+ * account's id is 2^128 - 2^64 + (ledger << 32 | other << 16 | number).
  */
 function clearingFor(row: Uint32Array, at: number): string | null {
   if (row[at + 3] !== 0xffff_ffff || row[at + 2] !== 0xffff_ffff) return null;

@@ -2,12 +2,18 @@ import { TransferFlag } from '../../ledger/layout.ts';
 import { Outcome } from '../load/request-log.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 
-/** A request may need several rounds, and in each may wait for the turns of older ones. */
+/**
+ * Longest tolerated latency of a balancing or closing request. It may need several rounds, and in
+ * each may wait for older requests that have priority on its accounts.
+ */
 const SWEEP_MS_MAX = 2_000;
 const { balancingDebit, balancingCredit, closingDebit, closingCredit } = TransferFlag;
 const SWEEPS = balancingDebit | balancingCredit | closingDebit | closingCredit;
 
-/** While nothing fails, sweeps and closings end soon, however busy their accounts stay. */
+/**
+ * Checks for starvation: in a run without faults, balancing transfers (sweeps) and closing
+ * transfers finish soon, however busy their accounts are.
+ */
 export const sweepsEnd: Checker<Pick<CheckedRun, 'isCalm' | 'load'>> = {
   name: 'sweeps end',
   appliesTo: ({ isCalm, load }) => isCalm && sweepsOf(load).length > 0,

@@ -3,13 +3,19 @@ import type { Plan } from '../plan/plan.ts';
 import type { World } from '../world/world.ts';
 import type { Timing } from './checker.ts';
 
-/** Both lists ascend: a unit first had the rows up to `timestamps[i]` at `times[i]`. */
+/**
+ * When one unit's rows were booked: those up to the ledger timestamp `timestamps[i]` were first
+ * applied at the simulated time `timesUs[i]`. Both arrays ascend.
+ */
 interface Marks {
   readonly timestamps: bigint[];
   readonly timesUs: number[];
 }
 
-/** Notes by the world's own clock when rows were booked. */
+/**
+ * Records when rows were booked by the simulator's true clock, which faults of the servers' clocks
+ * don't affect.
+ */
 export class Times {
   readonly #marks = new Map<number, Marks>();
 
@@ -25,7 +31,10 @@ export class Times {
     timesUs.push(nowUs);
   }
 
-  /** A promotion has kept the unit's rows up to this timestamp, and later ones are the successor's. */
+  /**
+   * Drops the times of the rows that a disaster promotion has lost: those after `lastRowTimestamp`.
+   * Later timestamps then belong to the new cluster.
+   */
   cut(unit: number, lastRowTimestamp: bigint, nowUs: number): void {
     const { timestamps = [], timesUs = [] } = this.#marks.get(unit) ?? {};
     const end = timestamps.findLastIndex((timestamp) => timestamp < lastRowTimestamp) + 1;

@@ -14,24 +14,36 @@ import {
 
 type Load = CheckedBooks['load'];
 
-/** A transaction as the load has sent it. */
+/** A single transfer or a chain that the simulated clients sent, with all responses to it. */
 export interface Sent extends Transaction {
-  /** Its first request, and the place of its first event in that. */
+  /** Index of the request that first sent the transaction. */
   readonly row: number;
+  /** Index of the transaction's first transfer within its request. */
   readonly first: number;
   answers: readonly Told[];
-  /** A request that sent it has no answer, and may have been done. */
+  /**
+   * Whether a request that sent the transaction ended without a conclusive response, so that it may
+   * have been booked unnoticed.
+   */
   isUnknown: boolean;
-  /** The books fill this in. */
+  /**
+   * How the final books have booked the transaction, or null if they haven't. Filled in by
+   * `RunHistory`.
+   */
   booking: Booking | null;
 }
 
 export interface Told extends Answer {
-  /** Only that of a request's first event is kept. */
+  /**
+   * Timestamp that the response reported. Null unless the transaction is the first of its request.
+   */
   readonly timestamp: bigint | null;
 }
 
-/** Splits all requests of a load into transfers and chains, in the order of their first requests. */
+/**
+ * Splits all write requests of a load into transactions (single transfers and chains), in the order
+ * in which they were first sent. Responses to repeated requests are attached to the original.
+ */
 export function transactionsOf({ requests, wire }: Load): Sent[] {
   const all: Sent[] = [];
   const firstOf = new Int32Array(requests.count);
@@ -50,7 +62,8 @@ function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): Sent[] 
   const events = Array.from({ length: requests.transfers[row]! }, (_, i) =>
     unpackTransfer(records, i * RECORD_WORDS),
   );
-  // A request that is sent again after a promotion is not alone, and nor are those beside it.
+  // Resending after a promotion ends a request's exclusive use of its accounts, also for the
+  // requests around it.
   const { succession } = requests;
   const isUndisturbed =
     succession === null || (succession.formerRows.has(row) && succession.countsWhole(row));
@@ -74,6 +87,7 @@ function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): Sent[] 
   return all;
 }
 
+/** Adds the outcome of the request `row` to one of the transactions that it sent. */
 function note(requests: Load['requests'], row: number, sent: Sent): void {
   const outcome = requests.outcome[row];
   sent.isUnknown ||= outcome === Outcome.open || outcome === Outcome.failed;
@@ -96,7 +110,9 @@ function note(requests: Load['requests'], row: number, sent: Sent): void {
   sent.isUnknown ||= leavesOpen(sent.answers.at(-1)!);
 }
 
-/** Returns when a client first knew that the transaction is booked, or Infinity. */
+/**
+ * Returns when a client first learned that the transaction is booked, in ms. Infinity means never.
+ */
 export function acknowledgedMs({ answers }: Transaction): number {
   return Math.min(...answers.filter(saysBooked).map(({ toMs }) => toMs));
 }
@@ -105,16 +121,24 @@ export function idsIn(words: Uint32Array): bigint[] {
   return Array.from({ length: words.length / 4 }, (_, i) => getWords(words, i * 4, 4));
 }
 
-/** These ids were sent with unrelated accounts, so that each may be booked more than once. */
+/**
+ * Returns the transfer ids that were sent with unrelated accounts. Different units may each book
+ * such an id.
+ */
 export function sharedIdsOf({ requests, wire }: Load): ReadonlySet<bigint> {
   return new Set([...requests.clashing].flatMap((row) => idsIn(wire.ids(row))));
 }
 
+/** Whether a transfer of the transaction has one of `ids` as its id or pending id. */
 export function namesAny({ events }: Transaction, ids: ReadonlySet<bigint>): boolean {
   return ids.size > 0 && events.some(({ id, pendingId }) => ids.has(id) || ids.has(pendingId));
 }
 
-/** A post or void may leave fields to its hold, and a balancing transfer may book less. Notes are judged apart. */
+/**
+ * Whether `stored` is a valid booking of the requested transfer `event`. A post or void may inherit
+ * fields from its pending transfer, and a balancing transfer may book less. Transfer notes are not
+ * compared.
+ */
 export function isBookedAs(event: TransferFields, stored: TransferFields): boolean {
   const isEnd = has(event, Flag.post | Flag.void);
   const isMost = has(event, Flag.balancingDebit | Flag.balancingCredit);

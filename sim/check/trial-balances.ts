@@ -7,8 +7,9 @@ import { copiesOf, unitNumbers } from './unit-copies.ts';
 const NAME = 'trial balances';
 
 /**
- * Debits equal credits in every trial balance that was taken under load, and in every epoch that
- * all units still keep. Clearing accounts differ by the open crossings and nothing else.
+ * Checks that debits equal credits in every trial balance taken under load, and in every epoch
+ * (consistent cut) that all units still keep. Clearing accounts may differ only by the cross-unit
+ * transfers in flight.
  */
 export const trialBalances: Checker = {
   name: NAME,
@@ -19,7 +20,10 @@ export const trialBalances: Checker = {
   },
 };
 
-/** Checks the epochs that all units keep, except those in `checked`, and adds them there. */
+/**
+ * Checks the trial balance of each epoch (consistent cut) that all units still keep, and returns
+ * the violations. Skips the epochs in `checked`, and adds the others to it.
+ */
 export function wrongEpochs(world: World, checked: Set<number>): string[] {
   const wrong: string[] = [];
   const unitOf = (words: Uint32Array, at: number) => machines[0]!.ownerOf(slotOf(words, at));

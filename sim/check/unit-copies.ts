@@ -2,12 +2,16 @@ import type { ServerId } from '../../consensus/types.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import type { SimulatedBackup } from '../books/backup.ts';
 
-/** A copy is that of a unit on one server, which runs or has left its books. */
+/**
+ * One server's replica of a unit: that of a running server, or the books that a stopped one has
+ * left.
+ */
 export interface Copy {
   readonly server: ServerId;
   readonly unit: CopiedUnit;
 }
 
+/** What the checks read of a replica: its stored books and the position of its state machine. */
 export interface CopiedUnit {
   readonly unit: number;
   readonly books: Pick<LedgerUnit['books'], 'load' | 'index' | 'lookUp' | 'scan'>;
@@ -15,20 +19,20 @@ export interface CopiedUnit {
 }
 
 /**
- * Checks of books need no more of a cluster, so that it may be a World, or the files of real
- * servers.
+ * The part of a cluster that checks of the books need. Both a simulated `World` and the files of
+ * real servers can supply it.
  */
 export interface Copies<Unit extends CopiedUnit = CopiedUnit> {
   readonly topology: { readonly units: number };
   readonly backup?: Pick<SimulatedBackup, 'whole' | 'askedTime'>;
   readonly hosts: readonly {
     readonly id: ServerId;
-    /** Null means that the server does not run. */
+    /** Null if the server is not running. */
     readonly server: { readonly units: readonly Unit[] } | null;
   }[];
 }
 
-/** Only servers that run have copies. */
+/** Returns the replicas of a unit on the servers that are running. */
 export function copiesOf<Unit extends CopiedUnit>(
   { hosts }: Copies<Unit>,
   unit: number,
@@ -39,7 +43,10 @@ export function copiesOf<Unit extends CopiedUnit>(
   });
 }
 
-/** Behind a horizon the rows come from the backup. horizons.ts compares each replica with that. */
+/**
+ * Returns a reader of all rows of a replica's unit: the books rebuilt from the backup if rows may
+ * have been archived, and otherwise the replica's own. horizons.ts compares the two.
+ */
 export function allRowsOf(
   { backup }: Copies,
   { unit }: Copy,

@@ -6,16 +6,19 @@ import type { Balances } from '../load/readings.ts';
 import type { RunHistory } from './history-of-run.ts';
 import type { Row } from './rows.ts';
 
-/** An account as it is after one of its rows, or before the first. */
+/** The state of an account after the booking of `row`, or before its first row if that is null. */
 export interface Version extends Balances {
   readonly row: Row | null;
-  /** These blocks stand. */
+  /** The account blocks (freezes) in force. */
   readonly blocks: readonly TransferFields[];
 }
 
 const EMPTY = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
 
-/** Works out the versions of these accounts from their rows. */
+/**
+ * Replays the run's rows, and returns every successive state of each account in `ids`, oldest
+ * first.
+ */
 export function versionsOf(
   history: RunHistory,
   ids: Iterable<bigint>,

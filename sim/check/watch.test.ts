@@ -19,7 +19,7 @@ function found(checker: typeof oneLeader, watch: Watch): string[] {
 }
 
 describe('one leader a term', () => {
-  it('takes a leader for each term, and the same one again', () => {
+  it('accepts one leader for each term, also when it is seen again', () => {
     const watch = new Watch();
     watch.leads(1, 1, 1);
     watch.leads(1, 2, 2);
@@ -37,7 +37,7 @@ describe('one leader a term', () => {
 });
 
 describe('terms and commits never go back', () => {
-  it('lets a new process learn anew what is committed, and which term it is: what it promised is judged elsewhere', () => {
+  it('lets a new process start with a lower term and commit, because its promises are checked elsewhere', () => {
     const watch = new Watch();
     watch.promises(1, 1, { process: 'a', term: 3, commit: 9 });
     // Term 3 was heard of, but neither written down nor answered before the crash.
@@ -63,7 +63,7 @@ describe('terms and commits never go back', () => {
 });
 
 describe('committed log never changes', () => {
-  it('takes the same entries from all, and again after a restart', () => {
+  it('accepts the same entries from all replicas, and again after a restart', () => {
     const watch = new Watch();
     for (const server of [1, 2, 1]) watch.entry(server, 1, entry(1, 1, 7), results(5), 0);
     expect(found(sameLog, watch)).toEqual([]);

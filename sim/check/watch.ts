@@ -15,11 +15,11 @@ import { Returns } from './returns.ts';
 import { Times } from './times.ts';
 
 /**
- * Sees from outside who leads and what each replica applies, from the start of a world on. What
- * can't be told any more when all is over is judged at once.
+ * Observes every Raft message and applied entry of a simulated cluster from its start. Invariants
+ * that the final state could not show, such as one leader per term, are checked as events happen.
  */
 export class Watch implements Watcher {
-  /** Each unit has a log. */
+  /** The reference log of committed entries, by unit. */
   readonly logs = new Map<number, CommittedLog>();
   readonly wrongLeaders: string[] = [];
   readonly wrongTerms: string[] = [];
@@ -33,23 +33,31 @@ export class Watch implements Watcher {
   leadersSeen = 0;
   termsSeen = 0;
   entriesSeen = 0;
-  /** Whoever wants to know of candidates is told of every message that asks for a vote. */
+  /** Callback for every vote or pre-vote request that a candidate sends. */
   campaigns: (unit: number, term: number, server: ServerId) => void = () => {};
   readonly #leaders = new Map<number, Map<number, ServerId>>();
-  /** The world is known once an entry was applied in it. */
+  /** The observed cluster. Null until its first entry is applied. */
   #world: World | null = null;
   readonly #replicas = new Map<string, Seen>();
-  /** A promoted server writes other entries than the former cluster, under the same indexes. */
+  /**
+   * The server that a disaster promotion has made a new cluster, or null. Its entries are recorded
+   * separately, because they reuse the log indexes of the predecessor cluster.
+   */
   #successor: ServerId | null = null;
   readonly #successorLogs = new Map<number, CommittedLog>();
 
-  /** The list has all wrongs so far. */
+  /**
+   * All violations so far that concern leaders, terms, Raft's persistence rules or applied entries.
+   */
   get wrong(): string[] {
     const { wrongLeaders, wrongTerms, wrongEntries, promised } = this;
     return [...wrongLeaders, ...wrongTerms, ...promised.wrong, ...wrongEntries];
   }
 
-  /** Only a leader appends, so whoever does so leads the unit in that term. */
+  /**
+   * Inspects a frame of messages that a server sends. Only a leader sends appends, so an append
+   * identifies the leader of its term.
+   */
   sent(from: ServerId, frame: readonly PeerMessage[]): void {
     for (const message of frame) {
       if (message.type !== 'raft') continue;
@@ -88,9 +96,10 @@ export class Watch implements Watcher {
   ): void {
     const host = world.host(server);
     const raft = host.server?.unit(unit)?.group.raft;
-    // While a server starts it applies what it has read back, and is not there yet.
+    // A starting server applies the entries from its log before it is reachable through its host.
     if (raft !== undefined) {
-      // A unit that returns has a new replica in the same process, which begins with nothing.
+      // Identify the process by its Raft object, because a unit that returns to a server starts
+      // empty in the same process.
       this.promises(server, unit, { process: raft, term: raft.term, commit: raft.commit });
     }
     this.#world = world;
@@ -122,17 +131,21 @@ export class Watch implements Watcher {
     this.returns.deleted(host, unit, this.logs.get(unit));
   }
 
-  /** The server's process has started anew, and has read its disk back. */
+  /**
+   * Checks that a server which has just restarted and read its disk still has all that its Raft
+   * messages promised.
+   */
   started({ id, disk, server }: Host): void {
     const { lies, astray, damagedReads } = disk.counts;
-    // A disk that lies, loses what it took or rots breaks promises that were kept.
+    // A disk that fakes syncs, misplaces writes or corrupts data breaks promises through no fault
+    // of the server.
     if (server === null || id === this.#successor || lies + astray + damagedReads > 0) return;
     for (const { group } of [server.registry, ...server.units]) this.promised.started(id, group);
   }
 
   /**
-   * Neither terms nor what is committed goes back while the process lives. After a crash a term may
-   * be gone that was heard of but not written down.
+   * Checks that a replica's term and commit index never decrease within one process. After a crash,
+   * a term that was seen but not yet stored may be gone.
    */
   promises(server: ServerId, unit: number, now: Seen): void {
     const key = `${server} ${unit}`;

@@ -1,13 +1,15 @@
+// Checkers that report what the observers in watch.ts have found during the run.
+
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 
 type Watched = Pick<CheckedRun, 'watch'> & Partial<Pick<CheckedRun, 'world'>>;
 
-/** A single server sends no messages that could be watched. */
+/** Whether the cluster has more than one server. A single server sends no messages to observe. */
 function hasPeers({ world }: Watched): boolean {
   return world?.places.length !== 1;
 }
 
-/** At most one server leads a unit in a term. */
+/** Checks Raft's election safety: at most one server leads a unit in each term. */
 export const oneLeader: Checker<Watched> = {
   name: 'one leader a term',
   appliesTo: hasPeers,
@@ -16,7 +18,7 @@ export const oneLeader: Checker<Watched> = {
   },
 };
 
-/** While a server's process lives neither its term goes back nor what it knows to be committed. */
+/** Checks that a replica's term and commit index never decrease while its process lives. */
 export const noGoingBack: Checker<Pick<CheckedRun, 'watch'>> = {
   name: 'terms and commits never go back',
   check({ watch }) {
@@ -25,8 +27,8 @@ export const noGoingBack: Checker<Pick<CheckedRun, 'watch'>> = {
 };
 
 /**
- * Without a fault no leader moves, however much there is to do, since whoever takes over has as
- * much, and more that was lost.
+ * Checks that no leader changes in a run without faults, however high the load. A new leader would
+ * face the same load, plus the work that was lost.
  */
 export const leadersStay: Checker<Pick<CheckedRun, 'isCalm' | 'moved' | 'world'>> = {
   name: 'leaders stay',
@@ -40,8 +42,8 @@ export const leadersStay: Checker<Pick<CheckedRun, 'isCalm' | 'moved' | 'world'>
 };
 
 /**
- * All replicas apply the same entries with the same results, and what is committed once stays,
- * through every restart.
+ * Checks Raft's state machine safety: all replicas apply the same entries with the same results,
+ * also after restarts.
  */
 export const sameLog: Checker = {
   name: 'committed log never changes',
@@ -51,8 +53,8 @@ export const sameLog: Checker = {
 };
 
 /**
- * No server votes twice in a term, or starts anew without its term, its vote, or what it has
- * acknowledged.
+ * Checks that no server votes twice in a term, or restarts without its term, its vote or the
+ * entries that it has acknowledged.
  */
 export const keptPromises: Checker = {
   name: 'promises kept',
@@ -62,7 +64,10 @@ export const keptPromises: Checker = {
   },
 };
 
-/** Whatever is committed lies on the disks of two zones, or of two cities if that is the rule. */
+/**
+ * Checks that every committed entry is on disk in two zones, or in two cities if the cluster
+ * requires that.
+ */
 export const commitsRest: Checker = {
   name: 'commits rest on two zones or cities',
   check({ watch: { footing } }) {
@@ -70,6 +75,10 @@ export const commitsRest: Checker = {
   },
 };
 
+/**
+ * Checks that the server in the far city has every commit while the arbiter's newest record says
+ * `both`.
+ */
 export const bothIsTrue: Checker = {
   name: 'arbiter says both only if true',
   appliesTo: ({ watch }) => watch.footing.bothSeen > 0,
@@ -78,7 +87,10 @@ export const bothIsTrue: Checker = {
   },
 };
 
-/** No commit waits for a new voter, or for a second city, that has yet to catch up. */
+/**
+ * Checks that a new voter, or a newly required second city, has caught up before commits depend on
+ * it.
+ */
 export const levelFirst: Checker = {
   name: 'level before it counts',
   appliesTo: ({ watch }) => watch.footing.changesSeen > 0,
@@ -87,6 +99,10 @@ export const levelFirst: Checker = {
   },
 };
 
+/**
+ * Checks that a server which has deleted a replica never votes for a log that is missing what the
+ * replica had acknowledged.
+ */
 export const deletedRemembers: Checker = {
   name: 'deleted copies remembered',
   appliesTo: ({ watch }) => watch.returns.made > 0,
@@ -95,7 +111,10 @@ export const deletedRemembers: Checker = {
   },
 };
 
-/** Copies move only once all servers can read of it, and one at a time into and out of a server. */
+/**
+ * Checks that only one replica at a time moves to a server. In a run without failures, also only
+ * one at a time moves away from a server.
+ */
 export const oneSnapshotAtATime: Checker = {
   name: 'one copy at a time',
   appliesTo: ({ watch }) => watch.moves.made > 0,

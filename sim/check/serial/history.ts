@@ -1,10 +1,10 @@
 /**
- * This folder decides whether one sequential ledger (ledger/model) could have given the answers
- * that clients got. It knows nothing of units, crossings or earmarks.
+ * The input of the linearizability check, which asks whether one sequential ledger (ledger/model)
+ * could have returned the responses that clients got. It knows nothing of sharding.
  *
- * The final books say which transactions were booked, with which amounts, and which holds expired.
- * They also suggest an order, which is tried first. A wrong suggestion costs time, and can never
- * make a history pass: only an order in which the model gives every answer does.
+ * The final books determine which transactions were booked, with which amounts, and which pending
+ * transfers expired. They also suggest an order, which is tried first. A wrong suggestion only
+ * costs time: a history passes only by an order in which the model returns every response.
  */
 import type { AccountFields, TransferFields } from '../../../ledger/model/fields.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
@@ -16,33 +16,49 @@ export interface History {
   readonly given: readonly Given[];
 }
 
-/** When something may have happened. All times are on the clients' clock, and ends count. */
+/**
+ * The interval in which an operation may have taken effect, on the clients' clock. Both ends are
+ * inclusive.
+ */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** One transfer or one chain, however many requests have sent it. */
+/** One transfer or one chain of linked transfers, however many requests have sent it. */
 export interface Transaction {
   readonly events: readonly TransferFields[];
-  /** The time of its first request. */
+  /** When it was first requested, on the clients' clock. */
   readonly fromMs: number;
   readonly answers: readonly Answer[];
-  /** Null if the final books don't have it. */
+  /** How the final books have booked it, or null if they haven't. */
   readonly booking: Booking | null;
-  /** The transaction before it, in a request that was alone on its accounts. */
+  /**
+   * The transaction that must precede it: the previous one of its request, if that request had its
+   * accounts to itself. Otherwise null.
+   */
   readonly follows: Transaction | null;
 }
 
+/**
+ * One response to a transaction, with a `TransferStatus` for each transfer. It spans the time from
+ * request to response.
+ */
 export interface Answer extends Span {
   readonly client: number;
   readonly statuses: readonly number[];
 }
 
+/**
+ * A guess, from the final books, at a booking's position in the serial order. It only guides the
+ * search.
+ */
 export interface Hint {
-  /** What has a lower rank probably took effect earlier. */
+  /** Estimated position in the serial order. A lower rank probably took effect earlier. */
   readonly rank: number;
-  /** A consistent read probably has the first few of each group. */
+  /**
+   * The unit that booked it. A consistent read probably shows a prefix of each group's bookings.
+   */
   readonly group: number;
 }
 
@@ -50,29 +66,38 @@ export interface Booking extends Hint {
   readonly amounts: readonly bigint[];
 }
 
-/** A hold expired, at `fromMs` or later. */
+/** The expiry of the pending transfer `hold`, which happened at `fromMs` or later. */
 export interface Expiry extends Hint {
   readonly hold: TransferFields;
   readonly fromMs: number;
 }
 
-/** These transfers are outside the promise, so they count as the books have them. */
+/**
+ * Transfers that are exempt from the linearizability guarantee, such as imports. The model books
+ * them as the final books have them, without checking their results.
+ */
 export interface Given extends Span, Hint {
   readonly records: readonly TransferFields[];
 }
 
-/** A chain that was booked before is answered with `exists` for its first member. */
+/**
+ * Whether a response says that the transaction is booked, now or earlier. A chain that was booked
+ * earlier gets `exists` for its first transfer.
+ */
 export function saysBooked({ statuses }: Pick<Answer, 'statuses'>): boolean {
   return statuses[0] === TransferStatus.created || statuses[0] === TransferStatus.exists;
 }
 
-/** With these statuses the ledger does not tell whether an earlier try was booked. */
+/**
+ * Whether a response leaves it unknown if an earlier attempt was booked, because the id is too old
+ * or archived.
+ */
 export function leavesOpen({ statuses }: Pick<Answer, 'statuses'>): boolean {
   const status = statuses[decidingMember(statuses)];
   return status === TransferStatus.id_too_old || status === TransferStatus.exists_archived;
 }
 
-/** Returns the member that has made a chain fail, or 0. */
+/** Returns the index of the transfer that made a chain fail, or 0 if none did. */
 export function decidingMember(statuses: readonly number[]): number {
   return Math.max(
     0,

@@ -98,7 +98,7 @@ describe('the search for a serial order', () => {
     expect(verdicts).toEqual(['impossible', 'explained']);
   });
 
-  it('burns an id only after the tries that got past it', () => {
+  it('makes an id fail only after the attempts that found it usable', () => {
     const script = new Script();
     const chain = script.refused([1, 9], 'exceeds_credits', pay(A, C, 150n), pay(B, C, 500n));
     script.again(chain, [1, 9], 'linked_event_failed', 'exceeds_credits');
@@ -107,7 +107,7 @@ describe('the search for a serial order', () => {
     expect(findOrder(script).verdict).toBe('explained');
   });
 
-  it('lets the first of two events with one id in a lone request have burnt it', () => {
+  it('lets the first of two events with one id in an isolated request have made the id fail', () => {
     const script = new Script();
     const first = script.refused([1, 9], 'id_already_failed', { id: 7n, ...pay(A, C, 500n) });
     const between = script.booked([1, 9], pay(A, B, 1n));
@@ -153,7 +153,7 @@ describe('the search for a serial order', () => {
     expect(verdicts).toEqual(['impossible', 'gave up']);
   });
 
-  it('can still go back after it has freed the start of a long history', () => {
+  it('can still backtrack after it has freed the start of a long history', () => {
     const script = new Script();
     const count = 10 * BACK_MAX - 2;
     for (let i = 0; i < count; i += 1) script.booked([i + 1, i + 1.5], pay(BANK, C, 1n));
@@ -167,7 +167,7 @@ describe('the search for a serial order', () => {
   });
 });
 
-it('a history without an order is told in a few lines', () => {
+it('a history without an order is explained in a few lines', () => {
   const script = new Script();
   CASES['opposite sweeps of 100 each']!(script, false);
   const found = findOrder(script);

@@ -2,47 +2,72 @@ import type { ModelLedger } from '../../../ledger/model/ledger.ts';
 import type { History } from './history.ts';
 import { Keys, openLedger, type Step, stepsOf, take } from './steps.ts';
 
-/** The search gives up after this much work beyond the hinted order, counted in steps looked at. */
+/**
+ * Work budget of the search for a serial order, in steps examined, after which it gives up.
+ * Following the hinted order is free.
+ */
 export const WORK_MAX = 2_000_000;
-/** It can go back at least this many bookings. Memory for older ones is freed. */
+/**
+ * Minimum number of bookings that the search can backtrack over. Undo information for older ones is
+ * freed.
+ */
 export const BACK_MAX = 1_000;
 
+/**
+ * Result of the search: a serial order with the model's final state, or where the search failed.
+ */
 export type Found =
   | { readonly verdict: 'explained'; readonly order: readonly Step[]; readonly ledger: ModelLedger }
   | Stuck;
 
+/**
+ * A failed search: no serial order exists ('impossible'), or the work budget or the backtracking
+ * limit was reached ('gave up').
+ */
 export interface Stuck {
   readonly verdict: 'impossible' | 'gave up';
-  /** No order got past this step. */
+  /** The step that no serial order got past. */
   readonly step: Step;
-  /** The first order that got as far. */
+  /** The first partial order that got as far as the failing step. */
   readonly order: readonly Step[];
   readonly steps: readonly Step[];
 }
 
-/** A point of the search. The numbers are places in the sorted lists of steps. */
+/**
+ * A state of the depth-first search. `mark` is the model's undo position and `taken` the length of
+ * the order so far. The other numbers are indexes into the sorted lists of steps.
+ */
 interface Node {
   readonly mark: number;
   readonly taken: number;
-  /** The open step that must be taken soonest. */
+  /**
+   * Index, in order of end time, of the first step not yet taken. No step that starts after its end
+   * can come next.
+   */
   readonly due: number;
-  /** The steps before this one began before `due` ends, so they may come next. */
+  /**
+   * Number of steps, in order of start time, that start by the end of the step `due`, and so may
+   * come next.
+   */
   readonly begun: number;
+  /** Index, in hinted order, of the first booking not yet taken. */
   readonly hinted: number;
-  /** Begun steps that move no money, and that the ledger has not agreed to yet. */
+  /** Steps that have started and move no money, but whose result the model does not return yet. */
   readonly waiting: readonly Step[];
-  /** The steps that are left to try here, once the hinted one has failed. */
+  /** Alternatives still to try from this state. Null until the hinted step has failed. */
   others: Step[] | null;
   hasTriedHint: boolean;
 }
 
 /**
- * Looks for an order of all steps that keeps real time, and in which the model does what each says.
- * This is the depth-first search of Wing and Gong, with Lowe's memo of failed states.
+ * Searches for a linearization: an order of all steps that respects real time, and in which the
+ * reference model returns each step's result. It is the depth-first search of Wing and Gong, with
+ * Lowe's memoization of failed states.
  *
  * Each step has one known effect, so the state depends only on the set of steps taken, and the memo
- * holds a hash of that set. A step that moves no money is taken as soon as the model agrees to it,
- * since that can't hinder another. Only steps that are connected to the one due next are reordered.
+ * stores a hash of that set. A step that moves no money is taken as soon as the model agrees,
+ * because it can't hinder another. Only steps that are connected to the one due next, by shared
+ * accounts or ids, are reordered.
  */
 export function findOrder(history: History, workMax = WORK_MAX): Found {
   return new Search(history, workMax).run();
@@ -57,7 +82,10 @@ class Search {
   readonly #order: Step[] = [];
   readonly #failed = new Set<number>();
   readonly #hashes = new Map<Step, number>();
-  /** The hash covers the steps from this one on: the search never goes back further. */
+  /**
+   * Length of the prefix of the order that is final. The search never backtracks into it, and the
+   * state hash leaves it out.
+   */
   #base = 0;
   #nodes: Node[] = [];
   #workLeft: number;
@@ -97,7 +125,10 @@ class Search {
     return node.others.shift();
   }
 
-  /** Lists the open bookings that may come before the due step and can affect it, if indirectly. */
+  /**
+   * Returns the bookings not yet taken that may precede the step due next and can affect it,
+   * directly or through other steps, in hinted order.
+   */
   #connected({ due, begun }: Node): Step[] {
     let rest = this.#byStart.slice(0, begun).filter(({ isDone }) => !isDone);
     const found = [this.#byEnd[due]!];
@@ -121,7 +152,11 @@ class Search {
     return true;
   }
 
-  /** Takes all steps that move no money and have become possible, and goes on from there. */
+  /**
+   * Greedily takes every step that moves no money and has become possible, and then pushes the new
+   * search state. Backtracks instead if that state has failed before. `cause` is the step just
+   * taken, or null at the start.
+   */
   #enter(from: Pick<Node, 'due' | 'begun' | 'hinted' | 'waiting'>, cause: Step | null): void {
     let { due, begun, hinted, waiting } = from;
     let toTry = waiting.filter((step) => step.after.length > 0 || this.#keys.meet(step, cause!));
@@ -174,7 +209,10 @@ class Search {
     for (const step of this.#order.splice(node.taken)) step.isDone = false;
   }
 
-  /** Frees the ledger's journal, and takes the newest steps again so that they can be undone. */
+  /**
+   * Bounds memory: makes all but the newest BACK_MAX search states final, frees the model's undo
+   * log, and replays the newest steps so that they can still be undone.
+   */
   #forget(): void {
     const kept = this.#nodes.slice(-BACK_MAX);
     this.#base = kept[0]!.taken;
@@ -192,7 +230,10 @@ class Search {
     takeUntil(this.#order.length);
   }
 
-  /** Two sets with one hash could only make the search miss an order, never accept a wrong one. */
+  /**
+   * Hashes the set of steps taken, regardless of their order. A collision can only make the search
+   * miss an order, and never accept a wrong one.
+   */
   #hash(): number {
     let sum = 0;
     for (let at = this.#base; at < this.#order.length; at += 1) {
@@ -218,7 +259,7 @@ function byRank(a: Step, b: Step): number {
   return a.hint!.rank - b.hint!.rank;
 }
 
-/** Spreads a number over 52 bits. */
+/** Hashes an integer to 52 bits. */
 function scatter(number: number): number {
   const mix = (value: number) => {
     const once = Math.imul(value ^ (value >>> 16), 0x85eb_ca6b);

@@ -6,29 +6,32 @@ import type { History, Span } from './history.ts';
 import { Keys, openLedger, type Step, take } from './steps.ts';
 import { accountText, idText, spanText, stepText } from './story.ts';
 
-/** The search for the bookings that one read shows gives up after so many sets. */
+/** Budget of the search that explains one consistent read, in sets of bookings tried. */
 export const SETS_MAX = 200_000;
 const STEPS_MAX = 12;
 
-/** A consistent read: of the accounts that it shows, or of the transfers with these `ids`. */
+/**
+ * The result of one consistent read: either of the `accounts` shown, or of the transfers with the
+ * requested `ids`.
+ */
 export interface Snapshot extends Span, Pick<Reading, 'accounts' | 'transfers'> {
   readonly client: number;
   readonly ids: readonly bigint[];
 }
 
-/** What a booking adds to the numbers that a read shows. */
+/** The effect of one booking on a read: what it adds to each number that the read shows. */
 interface Change {
   readonly step: Step;
   readonly adds: readonly number[];
 }
 
 /**
- * Each consistent read must show a set of whole bookings: all that were answered or read so before
- * it began, and none that began after it ended. If the read has all accounts that these touch, the
- * model must also be able to take that set first, and the rest after it. Two bookings that both
- * overlap the read need not keep their order in it (docs/develop/reads.md), so each read is judged alone.
- *
- * `order` explains the writes.
+ * Checks consistent reads against `order`, the serial order of the writes, and returns the
+ * violations. A read must show a set of whole bookings: all that were acknowledged, or shown by a
+ * consistent read, before it began, and none that began after it ended. If it covers all accounts
+ * that these touch, the model must also be able to book that set first and the rest afterwards. Two
+ * bookings that both overlap the read need not keep their order in it (docs/develop/reads.md), so
+ * each read is checked by itself.
  */
 export function wrongSnapshots(
   history: History,
@@ -70,6 +73,10 @@ function wentBack(snapshot: Snapshot, all: readonly Snapshot[]): string | null {
   return earlier === undefined ? null : `${nameOf(snapshot)} shows less than ${nameOf(earlier)}`;
 }
 
+/**
+ * Searches for the set of concurrent bookings that explains one consistent read. This is a
+ * subset-sum problem, solved by branch and bound.
+ */
 class Moment {
   readonly #ledger: ModelLedger;
   readonly #keys: Keys;
@@ -82,7 +89,10 @@ class Moment {
     this.#snapshot = snapshot;
   }
 
-  /** The ledger has all that the read must show, and `open` is what it may show besides. */
+  /**
+   * Returns why no subset of the concurrent bookings `open` explains the read, or null if one does.
+   * The model must already contain every booking that the read has to show.
+   */
   wrong(open: readonly Step[]): string | null {
     const { accounts, transfers, ids } = this.#snapshot;
     const read = [...accounts.map(({ id }) => id), ...ids];
@@ -145,13 +155,13 @@ class Moment {
     return changes;
   }
 
-  /** Looks for the first few of each group that add up to what the ledger lacks. */
+  /** Whether some choice of a prefix of each group adds up to `missing` and passes `isPossible`. */
   #choose(
     groups: readonly (readonly Change[])[],
     lacks: readonly number[],
     isPossible: (set: ReadonlySet<Step>) => boolean,
   ): boolean {
-    // The groups from each one on can add this much at least and at most.
+    // Bounds for pruning: the least and the most that the groups from each index on can add.
     const reach = [{ least: lacks.map(() => 0), most: lacks.map(() => 0) }];
     for (const group of groups.toReversed()) {
       const total = (from: readonly number[], bound: (a: number, b: number) => number) =>
@@ -195,14 +205,17 @@ class Moment {
   }
 }
 
-/** The sums of a load fit a double. */
+/**
+ * Returns an account's four balances and its closed flag as numbers. The amounts of a simulated
+ * load fit in a double.
+ */
 function numbersOf(account: Omit<SeenAccount, 'transfers'>): number[] {
   const { debitsPending, debitsPosted, creditsPending, creditsPosted } = account;
   const sums = [debitsPending, debitsPosted, creditsPending, creditsPosted].map(Number);
   return [...sums, Number(has(account, AccountBit.closed))];
 }
 
-/** A transfer that is not there has no PendingState. */
+/** Encodes a transfer's `PendingState` as a number, with 0 for a transfer that is not found. */
 function codeOf(state: number | undefined): number {
   return state === undefined ? 0 : state + 1;
 }

@@ -12,7 +12,10 @@ import {
   type Transaction,
 } from './history.ts';
 
-/** The model's clock stands still, and expiries are steps. Only a late post or void sees LATE. */
+/**
+ * The model's fixed time. Its clock never advances, because expiries are explicit steps. Only a
+ * post or void that came after its deadline runs at LATE.
+ */
 const NOW = 1n;
 const LATE = 2n ** 62n;
 const LATE_STATUSES: readonly number[] = [
@@ -22,18 +25,18 @@ const LATE_STATUSES: readonly number[] = [
 const NONE: readonly Step[] = [];
 
 /**
- * Something that must happen once, within its span.
- *
- * - `answer`: the ledger gives an answer that a client got.
- * - `booking`: it books a transaction for a try whose answer was lost.
- * - `burning`: it refuses such a try, and so burns an id that is later `id_already_failed`.
- * - `expiry`, `given`: see History.
+ * An operation that the serial order must contain exactly once, within its time span:
+ * - `answer`: the model returns a response that a client got.
+ * - `booking`: it books a transaction for an attempt whose response was lost.
+ * - `burning`: it refuses such an attempt, which explains a later `id_already_failed`.
+ * - `expiry`: a pending transfer expires.
+ * - `given`: it books transfers that are exempt from the check, as the final books have them.
  */
 export type Step = Span & {
   readonly events: readonly TransferFields[];
-  /** Steps that move no money have none. */
+  /** Guess at the step's position in the serial order. Null if the step moves no money. */
   readonly hint: Hint | null;
-  /** These steps come first. */
+  /** Steps that must precede this one. */
   after: readonly Step[];
   isDone: boolean;
 } & (
@@ -54,7 +57,10 @@ export function openLedger({ accounts }: History): ModelLedger {
   return ledger;
 }
 
-/** Takes the step if the ledger now does what it says. Otherwise nothing changes. */
+/**
+ * Applies the step to the reference model, and returns whether the model produced the step's
+ * expected result. If not, the model is left unchanged.
+ */
 export function take(ledger: ModelLedger, step: Step): boolean {
   const mark = ledger.mark();
   if (happens(ledger, step)) return true;
@@ -93,6 +99,7 @@ function happens(ledger: ModelLedger, step: Step): boolean {
   }
 }
 
+/** Converts a history into the steps that a serial order must contain. */
 export function stepsOf({ transactions, expiries, given }: History): Step[] {
   const expiresMs = new Map(expiries.map(({ hold, fromMs }) => [hold.id, fromMs]));
   const own = transactions.map((transaction) => ownSteps(transaction, expiresMs));
@@ -117,7 +124,8 @@ function ownSteps(transaction: Transaction, expiresMs: ReadonlyMap<bigint, numbe
   const steps = answers.map((answer): Step => {
     const { statuses, fromMs, toMs } = answer;
     const member = decidingMember(statuses);
-    // A hold can't be posted after its deadline, though it counts until its expiry is booked.
+    // A pending transfer can't be posted after its deadline, although its amount stays reserved
+    // until the expiry is booked.
     const isLate =
       LATE_STATUSES.includes(statuses[member]!) &&
       toMs >= (expiresMs.get(events[member]!.pendingId) ?? Infinity);
@@ -154,8 +162,9 @@ function ownSteps(transaction: Transaction, expiresMs: ReadonlyMap<bigint, numbe
 }
 
 /**
- * Lists the steps that burn an id, with a new one where only `id_already_failed` tells of it. Each
- * waits for all steps that got past its id, so that it can be taken as soon as the ledger agrees.
+ * Returns the steps that make an id fail permanently, and adds one where only an
+ * `id_already_failed` response reveals the failure. Each is ordered after all steps that found its
+ * id still usable, so that the search can take it as soon as the model agrees.
  */
 function burningsOf(transactions: readonly Transaction[], own: readonly Step[][]): Step[] {
   const burners = new Map<bigint, Step>();
@@ -193,7 +202,9 @@ function burningsOf(transactions: readonly Transaction[], own: readonly Step[][]
   return [...burners.values()];
 }
 
-/** The ids of these events were not burnt when the step was taken. */
+/**
+ * Returns the step's transfers whose ids cannot yet have been marked as failed when the step ran.
+ */
 function passedBy(step: Step): readonly TransferFields[] {
   if (step.kind === 'burning' && step.tries.length === 1)
     return step.events.slice(
@@ -209,8 +220,9 @@ function passedBy(step: Step): readonly TransferFields[] {
 }
 
 /**
- * Puts the transactions of a request that ran alone in their order. Nothing waits for a refused
- * chain: where a server has repeated it, the answer may name a member that failed only then.
+ * Orders the transactions of each request that had its accounts to itself. Nothing is ordered after
+ * a refused chain: if a server retried the chain, the response may name a transfer that failed only
+ * in the retry.
  */
 function orderRequests(
   transactions: readonly Transaction[],
@@ -228,14 +240,17 @@ function orderRequests(
       burnings.find((step) => step.events.includes(events[0]!) && !placed.has(step)) ??
       own[i]![0];
     if (first !== undefined && before !== undefined) first.after = [...first.after, before];
-    // Of two transactions with one id, the first stands for the try that burnt it.
+    // Of two transactions with one id, the first represents the attempt that made the id fail.
     placed.add(first);
     const isFirm = first !== undefined && (first.hint !== null || events.length === 1);
     newest.set(transaction, isFirm ? first : before);
   }
 }
 
-/** Steps that share none of these ids, of accounts and transfers, can't affect each other. */
+/**
+ * Finds each step's conflict keys: the ids of the accounts and transfers that it touches. Steps
+ * without a common key can't affect each other.
+ */
 export class Keys {
   readonly #history: History;
   readonly #known = new Map<Step, readonly bigint[]>();
@@ -266,7 +281,10 @@ export class Keys {
     return this.of(one).some((key) => keys.includes(key));
   }
 
-  /** A post or void may leave its accounts to its hold. */
+  /**
+   * Returns the pending transfers that a post or void may inherit its accounts from. Empty if it
+   * names both accounts itself.
+   */
   #holdsOf({ pendingId, debit, credit }: TransferFields): readonly TransferFields[] {
     if (pendingId === 0n || (debit !== 0n && credit !== 0n)) return [];
     const { transactions, given } = this.#history;

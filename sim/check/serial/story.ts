@@ -17,7 +17,10 @@ const STATUS_NAMES = new Map<number, string>(
   Object.entries(TransferStatus).map(([name, status]) => [status, name]),
 );
 
-/** Tells a person of the step that no order explains, and of what happened beside it. */
+/**
+ * Formats a failed linearizability search for a person: the step that no order explains, what the
+ * model would return instead, the accounts before it, and the concurrent steps.
+ */
 export function storyOf(history: History, { verdict, step, order, steps }: Stuck): string {
   const keys = new Keys(history);
   const isNear = (other: Step) => other !== step && keys.meet(step, other);
@@ -106,7 +109,10 @@ function eventText(event: TransferFields): string {
   ].join(' ');
 }
 
-/** The ids of a load hold the number of their request, and that of the event in it. */
+/**
+ * Formats a transfer id of the simulated load as `#request`, or `#request.index` for a later
+ * transfer of the request. Both numbers are encoded in the id.
+ */
 export function idText(id: bigint): string {
   const member = (id >> 64n) & 0xfn;
   return `#${id & 0xffff_ffffn}${member === 0n ? '' : `.${member}`}`;

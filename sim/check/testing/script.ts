@@ -16,8 +16,9 @@ type Event = Partial<TransferFields> & { readonly booked?: bigint };
 type Written = { -readonly [Field in keyof Transaction]: Transaction[Field] };
 
 /**
- * A history that a test writes. A and B have 100 each and may not owe, and CAPPED takes no more than
- * it has paid. Bookings are hinted in the order in which they are written.
+ * Builds a client history by hand, for tests of the linearizability search. A and B start with 100
+ * each and may not be overdrawn, and CAPPED may not receive more than it has paid. Bookings are
+ * hinted in the order in which they are added.
  */
 export class Script implements History {
   readonly accounts = [
@@ -43,7 +44,7 @@ export class Script implements History {
     return this.again(transaction, times, ...events.map((): Status => 'created'));
   }
 
-  /** The first member fails. */
+  /** Adds a transaction whose first transfer is refused with `status`. */
   refused(times: Times, status: Status, ...events: Event[]): Written {
     const others = events.slice(1).map((): Status => 'linked_event_failed');
     return this.again(this.#add(times, events), times, status, ...others);

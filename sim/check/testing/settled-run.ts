@@ -7,7 +7,10 @@ import { World } from '../../world/world.ts';
 import type { CheckedRun } from '../checker.ts';
 import { Watch } from '../watch.ts';
 
-/** The load is over, and nothing is settled yet. */
+/**
+ * Simulates a plan's load, without its faults, and returns the run before it has settled. `during`
+ * is called when the load starts.
+ */
 export function loadedRun(plan: Plan, during: (world: World) => void = () => {}): CheckedRun {
   const watch = new Watch();
   const world = new World({ seed: plan.seed, units: plan.units, watch, ...ledgersOf(plan) });
@@ -22,7 +25,10 @@ export function loadedRun(plan: Plan, during: (world: World) => void = () => {})
   return { world, load, watch, timing, balances, isCalm: plan.faults.length === 0, moved: [] };
 }
 
-/** The run stays as it was, but one copy of a unit is seen as `change` says. */
+/**
+ * Returns a view of the run in which one replica's books or state machine is replaced as in
+ * `change`. The run itself is unchanged.
+ */
 export function withCopy(
   run: CheckedRun,
   server: number,
@@ -45,7 +51,7 @@ function changed(replica: LedgerUnit, change: Partial<Record<string, object>>): 
   return changing(replica, change) as LedgerUnit;
 }
 
-/** Some members are replaced, and all others are the object's own. */
+/** Returns a proxy of `object` in which the given members are replaced. */
 export function changing<T extends object>(
   object: T,
   members: Partial<Record<string, unknown>>,
