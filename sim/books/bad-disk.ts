@@ -4,16 +4,21 @@ import { nextGeneration } from '../../server/books/file/generation.ts';
 import { DAMAGES, damagePage } from '../../server/books/file/page-damage.ts';
 import type { Random } from '../world/random.ts';
 
-/** So many former contents of each file are kept. */
+/** Number of earlier versions kept of each file, from which stale pages are injected. */
 const OLDER_MAX = 4;
 /**
- * Pages lie like this in a WAL. The headers between them have random salts, so a run that copied
- * them would not repeat. SQLite drops a frame with a damaged header as it does one with a damaged page.
+ * Byte offset of the first page in a SQLite WAL, and the distance between pages. Damage avoids the
+ * frame headers in between: they have random salts, so a run that copied them would not be
+ * reproducible. SQLite drops a frame with a corrupt header just as it drops one with a corrupt
+ * page.
  */
 const WAL = { first: 32 + 24, stride: 24 + PAGE_BYTES };
 const TRIES_MAX = 20;
 
-/** The disk under one unit's books, which remembers what their files held. */
+/**
+ * Injects page damage into the SQLite files of one replica. Keeps earlier versions of the files, so
+ * that it can also bring back stale pages.
+ */
 export class BadDisk {
   readonly #file: string;
   readonly #older = new Map<string, Buffer[]>();
@@ -22,7 +27,10 @@ export class BadDisk {
     this.#file = file;
   }
 
-  /** Call this before pages are overwritten. */
+  /**
+   * Saves the current contents of the files as a source of stale pages. Call it before pages are
+   * overwritten.
+   */
   remember(): void {
     for (const file of this.#files)
       this.#older.set(
@@ -31,7 +39,10 @@ export class BadDisk {
       );
   }
 
-  /** Damages any page of any file in any way. `neighbours` are the other books on the disk. */
+  /**
+   * Damages a random page of a random file in a random way. `neighbours` are the paths of the other
+   * units' books on this disk, from which a misdirected write can come.
+   */
   damage(random: Random, neighbours: readonly string[]): void {
     const kind = random.pick(DAMAGES);
     for (let tries = 0; tries < TRIES_MAX && this.#files.length > 0; tries += 1) {

@@ -49,7 +49,7 @@ describe('a crash', () => {
   test.each([
     ['lost', 3],
     ['kept', 5],
-  ] as const)('leaves a commit under way %s, and tells nobody', (inFlight, index) => {
+  ] as const)('leaves a commit in flight %s, and never calls its callback', (inFlight, index) => {
     expect(books.index()).toBe(3);
     books.crash(inFlight);
     waiting.shift()!();
@@ -57,7 +57,7 @@ describe('a crash', () => {
     expect(calls).toEqual([0, null, 0]);
   });
 
-  describe('of books that forget', () => {
+  describe('of books that lose unsynced commits', () => {
     let maker: WriteBatchMaker;
     const commit = () => {
       books.commit(maker.next({ accounts: 2, transfers: 3, burnt: 1 }), () => {});
@@ -76,7 +76,7 @@ describe('a crash', () => {
       maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
     });
 
-    test('takes back what was not synced', () => {
+    test('rolls back what was not synced', () => {
       const first = commit();
       expect(sync()).toBe(first.index);
       expect(commit().index).toBeGreaterThan(first.index);
@@ -84,7 +84,7 @@ describe('a crash', () => {
       expect(books.load()).toMatchObject(first);
     });
 
-    test('takes back what a failed sync covered, although a later one succeeds', () => {
+    test('rolls back what a failed sync covered, although a later one succeeds', () => {
       const first = commit();
       sync();
       const second = commit();
@@ -126,7 +126,7 @@ describe('a crash', () => {
   });
 });
 
-test('a commit is metered by the bytes it holds', () => {
+test('a commit is timed by its size in bytes', () => {
   const metered: number[] = [];
   const books = new SimulatedBooks(1, (bytes) => metered.push(bytes));
   const maker = new WriteBatchMaker(1, { mix: 'plain' });

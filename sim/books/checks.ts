@@ -3,7 +3,7 @@ import type { BooksFolder } from './folder.ts';
 
 const CHECK_PART_ROWS = 256;
 
-/** One pass of a server's background check. */
+/** One pass of a server's background integrity check over its SQLite books, run step by step. */
 export class SimulatedCheck {
   readonly #folder: BooksFolder;
   readonly #steps: Generator<boolean>;
@@ -14,7 +14,10 @@ export class SimulatedCheck {
     folder.open.add(this);
   }
 
-  /** Goes on to the next pause. Throws if it meets damage. */
+  /**
+   * Runs the check up to its next pause. Returns 'overtaken' if archiving has changed the books
+   * meanwhile, so that the pass is void. Throws on corruption.
+   */
   step(): 'paused' | 'passed' | 'overtaken' {
     try {
       for (let next = this.#steps.next(); next.done !== true; next = this.#steps.next()) {

@@ -14,20 +14,29 @@ import { join } from 'node:path';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { withEntropy } from '../world/no-entropy.ts';
 
-/** A sync costs nothing on tmpfs. Containers have only 64 MiB of it, which a drill would fill. */
+/**
+ * Preferred location of the temporary files, because syncs on tmpfs cost nothing. It is used only
+ * if it has enough free space: containers have 64 MiB, which a drill would fill.
+ */
 const TMPFS = '/dev/shm';
 const TMPFS_FREE_BYTES_MIN = 2 ** 30;
 
 let root: string | null = null;
 
-/** Holds the SQLite files of one simulated world, in a temporary folder of the process. */
+/** The temporary folder with all SQLite files of one simulated cluster. */
 export class BooksFolder {
-  /** Whoever has a connection to one of the files enters it here, and leaves when it is closed. */
+  /**
+   * Every open connection to a file in the folder, so that remove() can close it. Connections add
+   * and delete themselves.
+   */
   readonly open = new Set<{ close(): void }>();
   #path: string | null = null;
   #files = 0;
 
-  /** Names a file in a new folder of its own, where its WAL and its later generations go too. */
+  /**
+   * Returns the path for new books, in a fresh subfolder that also gets their WAL and the files of
+   * received snapshots.
+   */
   newFile(): string {
     this.#path ??= mkdtempSync(join(rootPath(), 'world-'));
     const folder = join(this.#path, `${++this.#files}`);
@@ -41,7 +50,7 @@ export class BooksFolder {
   }
 }
 
-/** Removes the files of all worlds so far, for tests that don't end theirs. */
+/** Removes the files of all simulated clusters of this process, for tests that don't clean up. */
 export function removeAllFolders(): void {
   if (root === null) return;
   for (const name of readdirSync(root)) rmSync(join(root, name), { recursive: true });
@@ -60,8 +69,9 @@ function rootPath(): string {
 }
 
 /**
- * A run never yields to a signal's handler, and the swarm ends its workers by SIGKILL. So a shell
- * waits for the end of a pipe from this process. Without a shell only an orderly exit cleans up.
+ * Arranges for `path` to be deleted however this process ends. A run never yields to a signal
+ * handler, and the swarm (the seed fuzzer) ends its workers with SIGKILL. So a detached shell waits
+ * until a pipe from this process closes. Without a shell, only an orderly exit cleans up.
  */
 function removeAfterProcess(path: string): void {
   process.on('exit', () => rmSync(path, { recursive: true, force: true }));

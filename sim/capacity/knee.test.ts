@@ -11,7 +11,7 @@ const BOUNDS = {
   batch: 1,
 };
 
-/** These servers take so much and no more. */
+/** Simulates a cluster that sustains at most `capacity` transfers per second. */
 function upTo(capacity: number): (perSecond: number) => Probe {
   return (perSecond) => ({
     offeredPerSecond: perSecond,
@@ -21,7 +21,7 @@ function upTo(capacity: number): (perSecond: number) => Probe {
   });
 }
 
-test('the knee is the highest rate that is kept up with, as exactly as asked', () => {
+test('the knee is the highest sustained rate, to the requested precision', () => {
   fc.assert(
     fc.property(fc.integer({ min: 20, max: 400_000 }), (capacity) => {
       const knee = findKnee(upTo(capacity), BOUNDS)!;

@@ -1,4 +1,4 @@
-/** A probe shows what became of a load at one rate. */
+/** Throughput and latency measured at one offered rate. Rates are in transfers per second. */
 export interface Probe {
   readonly offeredPerSecond: number;
   readonly answeredPerSecond: number;
@@ -6,31 +6,39 @@ export interface Probe {
   readonly p99Ms: number;
 }
 
+/** Parameters of the search for the highest sustainable rate. */
 export interface KneeBounds {
   readonly p99MsMax: number;
-  /** Two rates are told apart if they differ by this share. */
+  /**
+   * Relative precision of the search: it ends when its two bounds differ by at most this fraction.
+   */
   readonly stepShare: number;
   readonly fromPerSecond: number;
   readonly toPerSecond: number;
-  /** A probe counts answers for this long, in whole requests of `batch` transfers. */
+  /** Duration of each measurement. Responses are counted in whole requests of `batch` transfers. */
   readonly durationMs: number;
   readonly batch: number;
 }
 
-/** Answers that keep up fall short of what was asked by this share at the most. */
+/**
+ * Largest fraction by which throughput may be below the offered rate and still count as keeping up.
+ */
 const SHORT_SHARE = 0.02;
 
+/** Whether the cluster sustained the offered rate within the limit on p99 latency. */
 export function keepsUp(probe: Probe, { p99MsMax, durationMs, batch }: KneeBounds): boolean {
   const { offeredPerSecond, answeredPerSecond, p50Ms, p99Ms } = probe;
-  // The count misses a request that its end cuts in two, and those that are slower than usual just then.
+  // Allow for what the end of the measurement cuts off: one request, and those that were slower
+  // than usual just then.
   const missed = batch + (offeredPerSecond * (p99Ms - p50Ms)) / 1_000;
   const perSecond = answeredPerSecond + (missed * 1_000) / durationMs;
   return p99Ms <= p99MsMax && perSecond >= offeredPerSecond * (1 - SHORT_SHARE);
 }
 
 /**
- * The rate is doubled until answers don't keep up, and then found by halves. Null means that they
- * never kept up.
+ * Finds the highest rate that the cluster sustains (the knee of the latency curve), by doubling the
+ * rate and then bisecting. `at` measures one rate. Returns that rate's measurement, or null if no
+ * rate was sustained.
  */
 export function findKnee(at: (perSecond: number) => Probe, bounds: KneeBounds): Probe | null {
   let best: Probe | null = null;

@@ -21,20 +21,21 @@ import type { Probe } from './knee.ts';
 
 export interface CapacityOptions {
   readonly seed: number;
-  /** There are three zones, or five. */
+  /** Number of servers in each zone. Has 3 or 5 elements. */
   readonly serversPerZone: readonly number[];
-  /** One server holds every unit, as it does by default in two cities. */
+  /** Whether one server holds every unit, as it does by default in a cluster with two cities. */
   readonly hasFullReplica: boolean;
-  /** So many processes share the load. */
+  /** Number of client processes that share the load. */
   readonly clients: number;
   readonly units: number;
   /**
-   * Servers and clients share one machine with so many cores and one disk. Null gives every thread
-   * and disk a machine of its own.
+   * Number of cores of the one machine, with one disk, that all servers and clients share. With
+   * null, every thread has its own core and every server its own disk.
    */
   readonly cores: number | null;
-  /** Each request has so many transfers. */
+  /** Transfers per request. */
   readonly batch: number;
+  /** Fraction of transfers whose accounts are in different units. */
   readonly crossings: number;
   readonly accounts: number;
   readonly costs: Costs;
@@ -45,13 +46,13 @@ export interface CapacityOptions {
 const MS_US = 1_000;
 const READY_MS_MAX = 60_000;
 /**
- * Queues that hold more than so many seconds' requests will not be emptied, so the rest would tell
- * nothing new.
+ * A measurement is aborted once the backlog exceeds this many seconds of requests, because such a
+ * queue will not drain.
  */
 const BACKLOG_SECONDS_MAX = 2;
 const ACCOUNTS_PER_REQUEST = 4_096;
 
-/** The load is open, in a world of its own. */
+/** Measures a new simulated cluster under an open-loop load of `perSecond` transfers per second. */
 export function probeRate(options: CapacityOptions, perSecond: number): Probe {
   const folder = new BooksFolder();
   try {
@@ -62,8 +63,8 @@ export function probeRate(options: CapacityOptions, perSecond: number): Probe {
 }
 
 /**
- * Clients are like those of `bench`: each process has a connection to each server, over which
- * requests are spread evenly.
+ * One measurement of a simulated cluster at a fixed rate. As in `evenkeel bench`, each client
+ * process has a connection to each server, and requests are spread evenly over them.
  */
 class RateProbe {
   readonly #options: CapacityOptions;
@@ -121,7 +122,10 @@ class RateProbe {
     };
   }
 
-  /** Each millisecond sends as many requests as fall due in it. */
+  /**
+   * Starts the load: every millisecond sends the requests that fall due in it, at `perMs` requests
+   * per ms.
+   */
   #arrive(fromUs: number, perMs: number, startUs: number): void {
     const { scheduler } = this.#world;
     let due = 0;
@@ -208,7 +212,10 @@ class RateProbe {
   }
 }
 
-/** A client's process works for so long, and then sends a request or takes its answer. */
+/**
+ * A job on a client's event loop: `us` of CPU time, after which `after` sends a request or handles
+ * its response.
+ */
 interface ClientWork {
   readonly us: number;
   readonly after: () => void;
@@ -231,7 +238,10 @@ function newClient({ cores }: World): Client {
   });
 }
 
-/** Accounts have no limits, so that nothing is refused. */
+/**
+ * Returns the packed records of the accounts `from` to `to` - 1. They have no balance limits, so
+ * that no transfer is refused.
+ */
 function plainAccounts(from: number, to: number): Uint32Array {
   const records = new Uint32Array((to - from) * RECORD_WORDS);
   for (let account = from; account < to; account += 1) {

@@ -3,30 +3,35 @@ import { slotOf } from '../../ledger/slot.ts';
 import { slotOwners } from '../../server/core/topology.ts';
 import { putPast } from './past.ts';
 
+/** The ledger of the load's accounts: the ISO 4217 number of EUR. */
 export const LEDGER = 978;
-/** A contended load has one account in this ledger. */
+/** A second ledger (USD). A contended load has one account in it, to provoke refusals. */
 export const OTHER_LEDGER = 840;
 export const CODE = 1;
 /**
- * One account in so many has a limit, on its credits or on its debits in turn, so that some
+ * Every 16th account has a balance limit, alternately on its credits and its debits, so that some
  * transfers are refused.
  */
 const LIMITED_EVERY = 16;
 /**
- * Account 3 has the first limit, so that a load of four accounts has one too, which refuses what
- * comes from other units.
+ * Number of the first account with a balance limit. It is 3 so that even a load of 4 accounts has
+ * one, which then refuses credits from other units.
  */
 const LIMITED_FIRST = 3;
 
 const { debitsMustNotExceedCredits: NO_OVERDRAFT, creditsMustNotExceedDebits: NO_CREDIT } =
   AccountFlag;
-/** The accounts of a contended load have these limits in turn, the private ones from the start. */
+/**
+ * Balance limits that the accounts of a contended load get in rotation. The rotation starts again
+ * at the first private account.
+ */
 const CONTENDED_LIMITS = [0, NO_OVERDRAFT, NO_OVERDRAFT, NO_CREDIT, NO_OVERDRAFT];
 const PRIVATE_ACCOUNTS = 4;
 
 /**
- * Few ids fall into a spare unit by themselves. So among the first accounts, all but every third get
- * ids that are chosen for the spare units in turn, and that lie above all others.
+ * Number of accounts, from the first on, that may be steered into the spare units, which few ids
+ * hash to by chance. Two of every three get an id, from CHOSEN_IDS_FROM up, that maps to a spare
+ * unit.
  */
 const CHOSEN_AMONG = 1_500;
 const UNCHOSEN_EVERY = 3;
@@ -35,25 +40,29 @@ const CHOSEN_IDS_FROM = 2 ** 30;
 const SPREAD_ID = [0, 0, 0xffff_fffe, 0xffff_ffff];
 
 /**
- * Customers have the accounts 0 to count - 1 of a load, whose ids are one higher unless they are
- * chosen. The parts of one spread account are numbered behind them, a part a unit, since each is an
- * account like others to its unit.
+ * The accounts of a simulated load, identified by number. Customers have the numbers 0 to `count` -
+ * 1, and their id is the number + 1 unless it was chosen to map to a spare unit. The next numbers
+ * are the parts of one spread (sharded) account, one per unit.
  */
 export class Accounts {
   readonly count: number;
   readonly units: number;
-  /** The unit of each account stands at its number. */
+  /** The unit of each account, indexed by account number. */
   readonly unitOf: Uint16Array;
-  /** Accounts ascend within each unit. There are none at 0, since units count from 1. */
-  readonly ofUnit: readonly Uint32Array[];
-  /** The accounts of all other units stand at a unit's number. */
-  readonly notOfUnit: readonly Uint32Array[];
   /**
-   * A contended load has the accounts that all clients share, then those that one request at a time
-   * uses, then one of another ledger. Other loads have none of these.
+   * The customer accounts of each unit in ascending order, indexed by unit. Index 0 is empty,
+   * because units count from 1.
    */
+  readonly ofUnit: readonly Uint32Array[];
+  /** The customer accounts that are not in a unit, indexed by that unit. */
+  readonly notOfUnit: readonly Uint32Array[];
+  /** In a contended load, the accounts that all clients compete for. Empty in other loads. */
   readonly shared: readonly number[];
+  /**
+   * In a contended load, the accounts that only one request at a time uses. Empty in other loads.
+   */
   readonly private: readonly number[];
+  /** In a contended load, the one account in OTHER_LEDGER. Otherwise -1. */
   readonly foreign: number;
   readonly #owners: Uint16Array;
   readonly #chosenIds = new Map<number, number>();
@@ -93,37 +102,41 @@ export class Accounts {
     }
   }
 
-  /** Raises one word of an id until the id is of this unit. */
+  /** Increments one word of `id`, in place and at least once, until the id maps to `unit`. */
   #countUp(id: Uint32Array, word: number, unit: number): void {
     do id[word]! += 1;
     while (this.#owners[slotOf(id, 0)] !== unit);
   }
 
-  /** The id of a customer's account has one word. */
+  /** Returns the id of a customer's account, which fits in 32 bits. */
   idOf(account: number): number {
     return this.#chosenIds.get(account) ?? account + 1;
   }
 
-  /** Gives the account itself, or another in its place if it was chosen for a spare unit. */
+  /** Returns `account`, or a nearby ordinary account if `account` was steered into a spare unit. */
   unchosen(account: number): number {
     return this.#chosenIds.has(account) ? account - (account % UNCHOSEN_EVERY) : account;
   }
 
-  /** Gives a new id a party in the spare unit that the account was chosen for, if it was. */
+  /**
+   * If `account` was steered into a spare unit, increments the high word of `id`, in place, until
+   * `id` maps to that unit too. Otherwise leaves `id` alone.
+   */
   chooseBeside(account: number, id: Uint32Array): void {
     if (this.#chosenIds.has(account)) this.#countUp(id, 3, this.unitOf[account]!);
   }
 
+  /** Returns the account number of the spread (sharded) account's part in `unit`. */
   partIn(unit: number): number {
     return this.count + unit - 1;
   }
 
-  /** Transfers may name this account, which is never created. */
+  /** Number of an account that is never created, for transfers that must be refused. */
   get nobodys(): number {
     return this.count + this.units;
   }
 
-  /** The four words were zero before. */
+  /** Writes the id of an account number to `words[at]`. The 4 words there must be zero. */
   putId(account: number, words: Uint32Array, at: number): void {
     if (account < this.count) words[at] = this.idOf(account);
     else if (account === this.nobodys) words[at] = this.count + 1;
@@ -138,7 +151,11 @@ export class Accounts {
     return record;
   }
 
-  /** Accounts of the past are imported, since transfers of the past need older accounts. */
+  /**
+   * Returns the packed records that create the accounts `from` to `to` - 1. With `isImport` they
+   * are imported with old timestamps, because imported transfers need accounts older than
+   * themselves.
+   */
   records(from: number, to: number, isPast = false): Uint32Array {
     const records = new Uint32Array((to - from) * RECORD_WORDS);
     for (let account = from; account < to; account += 1) {

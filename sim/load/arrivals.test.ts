@@ -16,7 +16,7 @@ function ascend(times: readonly number[]): boolean {
 }
 
 describe('steady arrivals', () => {
-  it('come at the rate, each by itself', () => {
+  it('come at the given rate, independently of each other', () => {
     const times = all(new SteadyArrivals(new Random(1, 'test'), 1_000, 10_000));
     expect(times.length).toBeGreaterThan(9_600);
     expect(times.length).toBeLessThan(10_400);
@@ -50,7 +50,7 @@ describe('the bank day', () => {
     expect(busy.size).toBeLessThan(86_400 / 15);
   });
 
-  it('is pressed into a shorter run with the same mean', () => {
+  it('is compressed into a shorter run with the same mean', () => {
     const short = all(new BankDayArrivals(new Random(1, 'test'), 1_000, 10_000));
     expect(Math.abs(short.length - 10_000)).toBeLessThan(10);
     expect(short.at(-1)).toBeLessThan(10_000);

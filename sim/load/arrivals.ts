@@ -1,16 +1,18 @@
 import type { Random } from '../world/random.ts';
 
 /**
- * Requests fall due in ascending order, whatever became of earlier ones: the load is an open loop.
+ * The arrival process of an open-loop load: requests fall due at ascending times, whether or not
+ * earlier ones were answered.
  */
 export interface Arrivals {
   /**
-   * Times are in ms from the start of the load. Infinity means that no further request falls due.
+   * Returns the due time of the next request, in ms from the start of the load, or Infinity if
+   * there is none.
    */
   next(): number;
 }
 
-/** Independent clients at a constant rate make a Poisson process. */
+/** Poisson arrivals at a constant rate, as from many independent clients. */
 export class SteadyArrivals implements Arrivals {
   readonly #random: Random;
   readonly #meanGapMs: number;
@@ -31,7 +33,8 @@ export class SteadyArrivals implements Arrivals {
 }
 
 /**
- * The result has a mean of 1. V8 computes the logarithm itself, so it is the same on every machine.
+ * Draws from the exponential distribution with mean 1. V8 has its own logarithm, so the result is
+ * the same on every machine.
  */
 export function exponential(random: Random): number {
   return -Math.log((random.next() + 1) / 0x1_0000_0000);

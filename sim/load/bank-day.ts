@@ -2,8 +2,8 @@ import type { Random } from '../world/random.ts';
 import type { Arrivals } from './arrivals.ts';
 
 /**
- * Each hour's weight tells how busy it is beside the others: quiet nights, salaries from eight to
- * nine, business hours, the end-of-day batch.
+ * Relative load of each hour of a bank's day: quiet nights, salaries from 8 to 9, business hours,
+ * and the end-of-day batch.
  */
 const HOURS = [
   1, 1, 1, 1, 1, 2, 6, 20, 60, 30, 24, 24, 20, 22, 24, 24, 24, 18, 12, 10, 8, 6, 40, 3,
@@ -11,14 +11,14 @@ const HOURS = [
 const MEAN = HOURS.reduce<number>((sum, weight) => sum + weight, 0) / HOURS.length;
 const MINUTES = 24 * 60;
 /**
- * What falls due in a minute comes at its beginning, as files of payments do. The rest of the
- * minute is idle, so that a world may skip it.
+ * Request rate within a burst. A minute's requests all arrive at its start, as payment files do, so
+ * that the simulator can skip the idle rest.
  */
 const BURST_PER_SECOND = 10_000;
 
 /**
- * A day of the bank takes the whole run, so minutes are shorter in a shorter run. The mean rate
- * over the day is `perSecond`.
+ * Arrivals that follow a bank's daily profile, with a mean rate of `perSecond`. The 24 hours are
+ * scaled to the duration of the run.
  */
 export class BankDayArrivals implements Arrivals {
   readonly #random: Random;
@@ -28,7 +28,7 @@ export class BankDayArrivals implements Arrivals {
   #left = 0;
   #nowMs = 0;
   #gapMs = 0;
-  /** A minute has whole requests only; what it was short of comes in the next. */
+  /** Fraction of a request that is carried over to the next minute. */
   #owed = 0;
 
   constructor(random: Random, perSecond: number, durationMs: number) {

@@ -29,7 +29,7 @@ import { Outcome } from './request-log.ts';
 import { RequestKind, type Requests } from './requests.ts';
 import { type ClientOptions, isBooked, isDead } from './stream.ts';
 
-/** A statement shows its newest rows first. */
+/** Page size of the load's statements, which list the newest transfers first. */
 export const STATEMENT_ROWS = 10;
 const NEWEST_ROWS = {
   reversed: true,
@@ -38,17 +38,23 @@ const NEWEST_ROWS = {
   toTimestamp: (1n << 63n) - 1n,
 };
 
-/** More transfers than this never share a reference. */
+/**
+ * Paging options for a query by payment reference. The limit exceeds the number of transfers that
+ * ever share one.
+ */
 const REFERENCE_ROWS = { ...NEWEST_ROWS, limit: 1_000 };
 
 interface Call {
   readonly row: number;
   readonly start: number;
   failures: number;
-  /** An attempt is null between two tries. */
+  /** The attempt in flight, or null while the call waits to be sent or retried. */
   attempt: Attempt | null;
   retryUs: number;
-  /** An earlier try to write had no answer, so that it may have been done. */
+  /**
+   * Whether an earlier attempt of this write ended without a result, so that it may have been
+   * applied.
+   */
   mayBeDone: boolean;
 }
 
@@ -62,13 +68,16 @@ interface Attempt {
   handle: RequestHandle | null;
 }
 
-/** Reads and chains are calls of their own, as in client/: one request, one response. */
+/**
+ * The unary calls of one simulated client, with retries and failover as in client/. It sends
+ * everything except single transfers: reads, chains, new accounts and erasures.
+ */
 export class Calls {
   readonly #options: ClientOptions;
   readonly #readings: Reading[];
   readonly #preferred: () => number;
   #open: Call[] = [];
-  /** Calls take turns, so that no more are in flight than are answered soon. */
+  /** Adaptive limit on the calls in flight, which keeps it to as many as are answered promptly. */
   readonly #pace = new Pace(CALLS_PACE);
   #inFlight = 0;
 
@@ -87,7 +96,10 @@ export class Calls {
     this.#open.push({ row, start, failures: 0, attempt: null, retryUs: 0, mayBeDone: false });
   }
 
-  /** The load calls this each millisecond in which something is unanswered. */
+  /**
+   * Sends, retries and times out the open calls. Call it every simulated ms while any request is
+   * unanswered.
+   */
   tick(): void {
     if (this.idle) return;
     const { requests, retryWindowMs, world } = this.#options;
@@ -99,7 +111,8 @@ export class Calls {
       const isDue = call.attempt === null && nowUs >= call.retryUs;
       const hasTurn = isDue && this.#inFlight < this.#pace.limit;
       if (hasTurn) this.#try(call, nowUs);
-      // A call whose turn comes too late for an answer is not sent after all.
+      // Give up a call that still waits for the concurrency limit if no response could arrive in
+      // time.
       const likelyMs = Math.min(this.#pace.answerMsLikely, retryWindowMs / 2);
       const unsentMs = isDue && !hasTurn ? likelyMs : 0;
       if (requests.dueMs[call.row]! > oldestMs + unsentMs) continue;
@@ -135,7 +148,10 @@ export class Calls {
     call.retryUs = nowUs + afterUs + delayUs;
   }
 
-  /** Ends the try that is under way, if there is one. */
+  /**
+   * Ends and cancels the call's attempt in flight, if any. Unless `isUnbegun` is set, a write
+   * counts as possibly applied from then on.
+   */
   #end(call: Call, isUnbegun: boolean): void {
     const { attempt, row } = call;
     if (attempt === null) return;
@@ -201,7 +217,7 @@ export class Calls {
         if (!hasArchivedNote) this.#readings.push(reading);
         return Outcome.ok;
       });
-    // The services read the rows first, and then their notes.
+    // Like the real services, read the rows first and their notes afterwards.
     const withNotes = (error: EvenkeelError | null, words: Uint32Array) => {
       if (error !== null) return read(error, () => ({}));
       const rows = Array.from({ length: words.length / TRANSFER_ROW_WORDS }, (_, i) =>
@@ -216,7 +232,7 @@ export class Calls {
         }));
       this.#hand(call, attempt, (later) => later.readNotes(rows, shown));
     };
-    // A page may end early at the horizon, and then the next one must fail.
+    // A page may end early at the archive horizon. Then fetch the next one, which must fail.
     const paged =
       (
         wordsMax: number,
@@ -310,7 +326,10 @@ export class Calls {
     }
   }
 
-  /** `take` notes an answer that is no error, and returns the outcome. */
+  /**
+   * Handles the response to an attempt. If it is no error, `accept` records it and returns the
+   * `Outcome`.
+   */
   #answered(call: Call, attempt: Attempt, error: EvenkeelError | null, take: () => number): void {
     if (call.attempt !== attempt || !this.#options.addresses.includes(attempt.to)) return;
     attempt.handle = null;
@@ -336,8 +355,8 @@ export class Calls {
   }
 
   /**
-   * A chain that was booked before shows its first member as `exists`, and all others as failed by
-   * that.
+   * Records the results of a write, and returns its `Outcome`. A chain that was booked earlier has
+   * `exists` for its first transfer and `linked_event_failed` for the others.
    */
   #written(row: number, words: Uint32Array): number {
     const { requests } = this.#options;

@@ -1,12 +1,19 @@
 import { ZONES } from '../world/topologies.ts';
 
-/** Clients are numbered zone by zone in turn, and each has a stream of its own. */
+/**
+ * Simulated clients per zone. Client numbers rotate through the zones, and each client has its own
+ * stream.
+ */
 const CLIENTS_PER_ZONE = 8;
 export const CLIENTS = CLIENTS_PER_ZONE * ZONES.length;
 
-/** The last three clients have no part in a surge. The others have the lower numbers. */
+/**
+ * Number of clients, from number 0 on, that send the extra load of a surge. The last 3 clients
+ * don't.
+ */
 export const SURGING_CLIENTS = CLIENTS - ZONES.length;
 
+/** Whether a client takes no part in a surge, and so keeps its usual rate. */
 export function isSmall(client: number): boolean {
   return client >= SURGING_CLIENTS;
 }

@@ -12,9 +12,11 @@ import {
   type Requests,
 } from './requests.ts';
 
-/** This share of requests reads notes. */
+/** Fraction of requests that read transfer notes. */
 const READS = 0.15;
-/** Most requests are about one of so many newest writes, which may still be under way. */
+/**
+ * Number of newest writes, possibly still in flight, that most of the mixed-in requests refer to.
+ */
 const RECENT = 6;
 const BLOCKS_MAX = 2;
 const TIMEOUT_S = 1;
@@ -24,15 +26,19 @@ interface Block extends NewEvent {
   readonly place: EventPlace;
 }
 
-/** Mixes blocks, erasures and reads of notes into the requests of another source. */
+/**
+ * Wraps another request source, and mixes in account blocks (freezes), and erasures and reads of
+ * transfer notes.
+ */
 export class ComplianceMix implements RequestSource {
   readonly #inner: RequestSource;
   readonly #plan: Plan;
   readonly #accounts: Accounts;
   readonly #requests: Requests;
   readonly #random: Random;
-  /** These lists hold rows. */
+  /** Request indexes of all writes so far. */
   readonly #writes: number[] = [];
+  /** Request indexes of the writes whose notes an erasure was drawn for. */
   readonly #erased: number[] = [];
   readonly #blocks: Block[] = [];
 
@@ -80,14 +86,20 @@ export class ComplianceMix implements RequestSource {
     return { kind, debit, credit: debit, amount: 0, transfers: 0, of };
   }
 
-  /** Gives an account of that request, unless it is none that everybody may use. */
+  /**
+   * Picks the debit or credit account of a request. One that not every client may use, such as a
+   * private or missing account, is mapped to an ordinary one.
+   */
   #accountOf(row: number): number {
     const { debit, credit } = this.#requests;
     const { shared, count } = this.#accounts;
     return this.#random.pick([debit[row]!, credit[row]!]) % (shared.length || count);
   }
 
-  /** A block is lifted, perhaps before it is answered or twice, or it is left to expire. */
+  /**
+   * Draws a request that sets or lifts an account block (freeze). A block may be lifted before it
+   * is acknowledged, lifted twice, or left to expire.
+   */
   #blockOrLift(): NewRequest {
     const random = this.#random;
     const blocks = this.#blocks;
@@ -103,7 +115,8 @@ export class ComplianceMix implements RequestSource {
     };
     const [debit, credit] = [block.debit, this.#accountOf(this.#write())];
     if (debit === credit || random.chance(0.7)) return requestOf([lift]);
-    // A seizure lifts the block, pays a creditor in any unit, and blocks the account again.
+    // A seizure is one chain: lift the block, pay a creditor in any unit, and block the account
+    // again.
     const payment = { debit, credit, amount: 10, flags: Flag.linked, timeout: 0 };
     return requestOf([
       { ...lift, flags: lift.flags | Flag.linked },

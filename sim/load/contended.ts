@@ -12,15 +12,21 @@ import {
   type Requests,
 } from './requests.ts';
 
-/** Amounts are 1 to 10 times this, so that balances often meet their limits exactly. */
+/** Amounts are 1 to 10 times this step, so that balances often hit their limits exactly. */
 const AMOUNT_STEP = 10;
 const TIMEOUT_S = 1;
-/** Some holds are ended at most this long before they expire. */
+/**
+ * Window before its expiry in which some pending transfers are posted or voided, to race with the
+ * expiry.
+ */
 const LAST_MOMENT_MS = 12;
-/** Repeats, look-ups and reused ids pick from this many of the newest writes. */
+/** Number of newest writes from which repeats, lookups and reused ids pick. */
 const RECENT = 6;
 const HOLDS_MAX = 8;
-/** A member's number has four bits of the id, and a transaction may add three events, and voids as many. */
+/**
+ * A batch gets no further transaction once it has more events than this limit. An id has only 4
+ * bits for the index in its request, and a transaction may add 3 events and as many voids.
+ */
 const EVENTS_BEFORE_LAST_MAX = 4;
 
 interface Hold extends NewEvent {
@@ -28,25 +34,29 @@ interface Hold extends NewEvent {
 }
 
 /**
- * Draws requests whose results depend on each other: a few accounts near their limits, and all that
- * can pay into them, sweep them or close them. The shares of the plan mean what they do in Mix.
+ * Draws a high-contention load, whose results depend on each other: a few accounts near their
+ * limits, and every kind of transfer that can pay into them, sweep them or close them.
  */
 export class ContendedMix {
   readonly #plan: LoadPlan;
   readonly #accounts: Accounts;
   readonly #requests: Requests;
   readonly #random: Random;
-  /** The newest writes on shared accounts, by row. */
+  /** Request indexes of the newest writes on the shared accounts. */
   readonly #recent: number[] = [];
   readonly #holds: Hold[] = [];
   readonly #closings: Hold[] = [];
   readonly #lastMoments: { readonly atMs: number; readonly hold: Hold }[] = [];
   #shown: number | null = null;
   readonly #twinned = new Set<string>();
-  /** The newest request on the private accounts. */
+  /**
+   * Index of the newest request on the private accounts, which only one request at a time may use.
+   * Null before the first.
+   */
   #lastAlone: number | null = null;
-  /** The request that is being drawn: its events so far, and the accounts that it may use. */
+  /** The events of the request that is being drawn. */
   #events: NewEvent[] = [];
+  /** The accounts that the request being drawn may use. */
   #among: readonly number[] = [];
 
   constructor({ load, seed }: Pick<Plan, 'load' | 'seed'>, accounts: Accounts, requests: Requests) {
@@ -76,7 +86,10 @@ export class ContendedMix {
     return this.#write();
   }
 
-  /** A statement may have shown a transfer that has no answer yet. Somebody looks that up next. */
+  /**
+   * Call it when a request has succeeded. If it was a statement about a write that is still
+   * unanswered, the next request looks up that write, which the statement may have shown.
+   */
   booked(row: number): void {
     const { kind, of, outcome } = this.#requests;
     if (kind[row] === RequestKind.statement && outcome[of[row]!] === Outcome.open)
@@ -101,7 +114,10 @@ export class ContendedMix {
     }
   }
 
-  /** Lists the holds of this request that it does not end itself. */
+  /**
+   * Returns the pending transfers of the request being drawn that the request does not post or void
+   * itself.
+   */
   #openHolds(): Hold[] {
     const row = this.#requests.count;
     const isEnded = (member: number) =>
@@ -113,14 +129,17 @@ export class ContendedMix {
     );
   }
 
-  /** Closed accounts are reopened soon, since they refuse everything meanwhile. */
+  /**
+   * Adds the events of a write: the post or void of an earlier pending transfer, or a new
+   * transaction. Closing transfers are voided soon, because a closed account refuses everything.
+   */
   #endOrTransaction(dueMs: number): void {
     const isLastMoment = (this.#lastMoments[0]?.atMs ?? Infinity) <= dueMs;
     if (isLastMoment) this.#endInChain(this.#lastMoments.shift()!.hold);
     else if (this.#closings.length > 0 && this.#chance(0.4))
       this.#endInChain(this.#closings.shift()!);
     else if (this.#holds.length > 0 && this.#chance(this.#plan.twoPhase)) {
-      // A hold that stays in the list may get a second post or void.
+      // A pending transfer that stays in the list may get a second post or void.
       const at = this.#random.below(this.#holds.length);
       this.#endInChain(this.#chance(0.25) ? this.#holds[at]! : this.#holds.splice(at, 1)[0]!);
     } else this.#transaction();
@@ -136,7 +155,10 @@ export class ContendedMix {
     this.#link(first);
   }
 
-  /** Several transfers and chains, of which each tends to spend what the one before has brought. */
+  /**
+   * Adds several transfers and chains to the request, each of which tends to spend what the
+   * previous one has moved.
+   */
   #batch(): void {
     for (let left = 2 + this.#random.below(4); left > 0; left -= 1) {
       if (this.#events.length > EVENTS_BEFORE_LAST_MAX) break;
@@ -153,7 +175,10 @@ export class ContendedMix {
     return outcome === Outcome.ok || outcome === Outcome.refused;
   }
 
-  /** Nothing else touches the private accounts meanwhile, so their holds have no timeout. */
+  /**
+   * Draws a batch on the private accounts, which nothing else touches until it is answered. Its
+   * pending transfers get no timeout, because an expiry would touch them.
+   */
   #alone(): NewRequest {
     this.#lastAlone = this.#requests.count;
     this.#among = this.#accounts.private;
@@ -209,7 +234,10 @@ export class ContendedMix {
     return { ...transfer, amount: this.#chance(0.6) ? ALL : plain.amount, flags };
   }
 
-  /** The first account, which has no limit, pays the others. Sweeps bring it back to zero. */
+  /**
+   * Draws a payment from the hot first account, which has no limit, or with probability `sweeps` a
+   * balancing transfer that brings it back to zero.
+   */
   #payOrSweep(sweeps: number): NewEvent {
     const [hot, other] = [this.#among[0]!, this.#random.pick(this.#among.slice(1))];
     return this.#chance(sweeps)
@@ -227,7 +255,10 @@ export class ContendedMix {
     return this.#chance(0.7) ? { debit, credit: wrong } : { debit: wrong, credit };
   }
 
-  /** A closing transfer is only voided: its post would close the account for good. */
+  /**
+   * Draws a post or void of a pending transfer. A closing transfer is always voided, because a post
+   * would close the account for good.
+   */
   #end(hold: Hold): NewEvent {
     const { debit, credit, place: ends } = hold;
     const end = {
@@ -243,13 +274,16 @@ export class ContendedMix {
     return { ...end, amount, flags: Flag.postPendingTransfer };
   }
 
-  /** The same request once more, also while the first one has no answer yet. */
+  /** Repeats a recent request, possibly while the original is still unanswered. */
   #repeat(): NewRequest {
     const again = this.#random.pick(this.#recent);
     return { ...this.#requests.asked.get(again)!, again };
   }
 
-  /** Another transfer takes a recent id. With unrelated accounts both may be booked. */
+  /**
+   * Draws a different transfer with a recent transfer's id. If their accounts are in unrelated
+   * units, both may be booked.
+   */
   #reuseId(): NewRequest {
     const row = this.#random.pick(this.#recent);
     const events = this.#requests.asked.get(row)!.events!;
@@ -267,8 +301,9 @@ export class ContendedMix {
   }
 
   /**
-   * Adds a transfer with the id of an event, and with its debit account or both its accounts, so
-   * that one unit sees both. An id gets one such twin, and that of a post or void none.
+   * Adds a twin of an event: another transfer with the same id and either the same debit account or
+   * both accounts swapped, so that one unit sees both. Returns whether it did. An id gets at most
+   * one twin, and that of a post or void none.
    */
   #addTwin({ debit, credit, ends, idOf }: NewEvent, place: EventPlace): boolean {
     const key = `${place.row}.${place.member}`;
@@ -280,13 +315,13 @@ export class ContendedMix {
     const isReversed =
       this.#among.includes(debit) && this.#among.includes(credit) && this.#chance(0.6);
     const sides = isReversed ? { debit: credit, credit: debit } : { debit, credit: other };
-    // No post or void of the id may find a hold on other accounts than it expects.
+    // A twin is never pending, so that no post or void of the id finds unexpected accounts.
     const flags = transfer.flags & ~Flag.pending;
     this.#events.push({ ...transfer, flags, timeout: 0, ...sides, idOf: place });
     return true;
   }
 
-  /** Reads go where something is under way. */
+  /** Draws a read, preferably of accounts or transfers with a write in flight. */
   #read(): NewRequest {
     const { clashing, outcome, transfers } = this.#requests;
     if (clashing.size > 0 && this.#chance(0.2))

@@ -3,8 +3,8 @@ import { Outcome } from './request-log.ts';
 import { NONE } from './requests.ts';
 
 /**
- * Counts chains over units that were booked and have posted or voided a pending transfer.
- * Repetitions don't count.
+ * Counts the booked cross-unit chains that posted or voided a pending transfer, for the coverage
+ * report. Repeated requests don't count.
  */
 export function endedOverUnits({ requests, accounts, wire }: RunningLoad): number {
   let count = 0;

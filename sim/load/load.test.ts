@@ -83,7 +83,7 @@ describe('an open-loop load', () => {
     expect(Math.min(...times)).toBeGreaterThanOrEqual(250);
   });
 
-  it('leaves a server that stands still when it has answered no ping for 1 s', () => {
+  it('leaves a paused server when it has answered no ping for 1 s', () => {
     const plan = planOf({ perSecond: 100 }, 200);
     const world = worldOf(plan);
     const load = startLoad(world, plan);
@@ -126,7 +126,7 @@ describe('an open-loop load', () => {
     }
   });
 
-  it('gives up within a minute what no server could be asked, and knows that it was not done', () => {
+  it('gives up within a minute on a request that reached no server, and knows that it was not applied', () => {
     const plan = planOf({ perSecond: 100, reads: 0.3 }, 100);
     const world = worldOf(plan);
     const load = startLoad(world, plan);

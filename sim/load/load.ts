@@ -23,43 +23,42 @@ import { type Promised, Succession } from './succession.ts';
 import { Wire } from './wire.ts';
 
 const READY_MS_MAX = 60_000;
-/** The far city has all that is committed after this time, if nothing fails. */
+/** Time after which a commit has reached the far city, if nothing fails. */
 const FAR_MS = 50;
 const MS_US = 1_000;
 
+/** The simulated clients of a run, and the record of all that they have sent and received. */
 export interface RunningLoad {
-  /** Millisecond 0 of the run is this simulated time. */
+  /** Simulated time at which the load started. The run's times in ms count from here. */
   readonly startUs: number;
-  /** The log is a copy, as it stands now. */
+  /** A copy of the request log as it is now. */
   readonly log: RequestLog;
   readonly requests: Requests;
   readonly accounts: Accounts;
   readonly wire: Wire;
   readonly notes: LoadNotes;
-  /** In the order of their answers. */
+  /** The results of the successful reads and erasures, in the order of their responses. */
   readonly readings: readonly Reading[];
   /**
-   * The next request falls due at this time, ms from the start; Infinity means that none does.
-   * Before it nothing happens if the load is idle.
+   * Due time of the next request, in ms from the start, or Infinity if there is none. An idle load
+   * does nothing until then.
    */
   readonly nextDueMs: number;
-  /** Answered are also those requests that were given up. */
+  /** Number of requests that have ended, including those that the client gave up. */
   readonly answered: number;
-  /** An idle load has no unanswered request. */
+  /** Whether no request is unanswered or waiting to be resent. */
   readonly idle: boolean;
-  /**
-   * After a stop no further request falls due; what is unanswered goes on until it is answered or
-   * given up.
-   */
+  /** Stops new requests. Unanswered ones continue until they are answered or given up. */
   stop(): void;
-  /** So many requests were sent again after a promotion. */
+  /** Number of requests that clients resent after a disaster promotion. */
   readonly sentAgain: number;
   /**
-   * A server was promoted. The clients of its city turn to it at once, and the others when they next
-   * reach it. None goes back. Reads that the former cluster answered from `lostMs` on prove nothing.
+   * Tells the clients of the disaster promotion of `server`. Those in its city switch to it at
+   * once, the others when they next reach it, and none switches back. Reads that the predecessor
+   * cluster answered from `lostMs` on are discarded, because they may show lost data.
    */
   succeeded(server: ServerId, promised: Promised, lostMs: number): void;
-  /** The clients that have not reached the successor yet turn to it now. */
+  /** Makes all remaining clients switch to the promoted server now. */
   leaveFormer(): void;
 }
 
@@ -72,8 +71,8 @@ interface Client {
 }
 
 /**
- * Runs a world that was started until all units are led and all accounts exist. From then on
- * requests fall due.
+ * Runs a started cluster until every unit has a leader and all accounts exist, and then starts the
+ * plan's load.
  */
 export function startLoad(world: World, plan: Plan): RunningLoad {
   const { scheduler } = world;
@@ -83,12 +82,12 @@ export function startLoad(world: World, plan: Plan): RunningLoad {
   const isReady = () => opening.isDone && areAllLed(world);
   scheduler.run(scheduler.nowUs + READY_MS_MAX * MS_US, isReady);
   if (!isReady()) throw new Error(`not all accounts and leaders within ${READY_MS_MAX} ms`);
-  // Nobody would create the load's accounts again if a promotion lost them.
+  // Let the accounts reach the far city: nobody would create them again if a promotion lost them.
   if (isAboutCities(plan)) scheduler.run(scheduler.nowUs + FAR_MS * MS_US);
   return beginLoad(world, plan, accounts);
 }
 
-/** Lets requests fall due from now on. */
+/** Starts the plan's load at once. The accounts must exist. */
 export function beginLoad(world: World, plan: Plan, accounts: Accounts): RunningLoad {
   const load = new Load(world, plan, accounts);
   load.start();
@@ -104,25 +103,26 @@ class Load implements RunningLoad {
   readonly readings: Reading[] = [];
   readonly #world: World;
   readonly #arrivals: Arrivals;
-  /** The surge has arrivals of its own beside the usual ones. */
+  /** Arrivals of the plan's surge, which come on top of the usual ones. Null without a surge. */
   readonly #surge: Arrivals | null;
   #nextOfSurgeMs: number;
   readonly #mix: RequestSource;
-  /** This stream of random numbers draws the client of each request. */
+  /** Random stream that picks the client of each request. */
   readonly #random: Random;
   readonly #clients: readonly Client[];
   #successor: { readonly server: ServerId; readonly lostMs: number } | null = null;
-  /** These clients have turned to the successor. */
+  /** The clients that have switched to the promoted server. */
   readonly #turned = new Set<number>();
-  /** These repetitions fall due at the end of the millisecond. */
+  /** Requests to resend at the next tick, because a disaster promotion may have lost them. */
   readonly #again: NewRequest[] = [];
   sentAgain = 0;
   #nextUsualMs: number;
   #unanswered = 0;
-  /** The event for the next millisecond comes at this time. Infinity means that there is none. */
+  /** Simulated time of the next scheduled tick, or Infinity if none is scheduled. */
   #tickUs = Infinity;
   /**
-   * All answers so far go into this hash, so that a difference in one is a difference of the run.
+   * Running hash of all responses. It goes into the run hash, so that runs with different responses
+   * differ.
    */
   #hash = 0;
 
@@ -228,8 +228,8 @@ class Load implements RunningLoad {
   }
 
   /**
-   * One event a millisecond hands over all that falls due in it, at its end. There are none while
-   * all is quiet.
+   * Schedules the next tick, which sends everything that fell due in a millisecond at its end.
+   * While no request is unanswered, the ticks before the next due time are skipped.
    */
   #schedule(): void {
     const { scheduler } = this.#world;
@@ -273,7 +273,10 @@ class Load implements RunningLoad {
     return (this.#world.scheduler.nowUs - this.startUs) / MS_US;
   }
 
-  /** The request comes from one of the first `clients`, unless it names its own. */
+  /**
+   * Adds a request, and hands it to the client that it names, or else to a random one with a number
+   * below `clients`.
+   */
   #add(dueMs: number, clients: number, request = this.#mix.next(dueMs)): void {
     const unit = this.accounts.unitOf[request.debit]!;
     const number = request.client ?? this.#random.below(clients);
@@ -313,8 +316,8 @@ function surgeOf({ load: { surge }, seed, durationMs }: Plan): Arrivals | null {
 }
 
 /**
- * Clients prefer servers of their own zone, then those of its city. Within each group they begin in
- * turn, so that all servers get some.
+ * Returns the servers in the order in which a client in `zone` tries them: its own zone, its city,
+ * then the rest. Each group is rotated by `client`, to spread the clients over the servers.
  */
 export function nearestFirst(
   topology: Pick<World['topology'], 'zones' | 'servers'>,
@@ -339,8 +342,8 @@ function cityOf({ zones }: Pick<World['topology'], 'zones'>, zone: string): stri
 }
 
 /**
- * Within a zone the way is short, and the end of the millisecond stands for it. Clients keep the
- * addresses that they were given, also of servers that were replaced since.
+ * Returns the one-way delay from a client in `zone` to a server, even one that has since been
+ * replaced. It is 0 within a zone, where the wait for the end of the millisecond covers it.
  */
 function delayUs(world: World, zone: number, server: ServerId): number {
   const place = world.places.find(({ id }) => id === server)!;

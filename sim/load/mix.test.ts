@@ -76,13 +76,13 @@ describe('the mix of requests', () => {
     }
   });
 
-  it('repeats to the byte', () => {
+  it('repeats a request byte for byte', () => {
     for (const row of rows.filter((other) => requests.again[other] !== NONE)) {
       expect(wire.records(row)).toEqual(wire.records(requests.again[row]!));
     }
   });
 
-  it('gives each transfer an id of its own, that tells its row', () => {
+  it('gives each transfer a unique id that encodes its request index', () => {
     const ids = new Set<string>();
     const id = new Uint32Array(4);
     for (const row of first) {

@@ -13,37 +13,40 @@ import { CHAIN_MAX } from './wire.ts';
 
 const AMOUNT_MAX = 100;
 /**
- * This share of two-phase requests resolves an earlier pending transfer. Some of those that nobody
- * resolves expire.
+ * Fraction of two-phase requests that post or void an earlier pending transfer. Pending transfers
+ * that nobody resolves are left to expire.
  */
 const RESOLVING = 0.45;
 const VOIDS = 0.25;
 const PARTIAL_POSTS = 0.5;
-/** This share of chains over units ends one of the newest pending transfers. */
+/** Fraction of cross-unit chains that post or void one of the newest pending transfers. */
 const ENDING = 0.5;
 /**
- * This share of chains that end something or open accounts is followed at once by another one for
- * the same.
+ * Fraction of the chains that resolve a pending transfer or open accounts which are followed at
+ * once by a rival: a second request that races to do the same.
  */
 const RIVALS = 0.3;
 const TIMEOUT_S_MIN = 1;
 const TIMEOUT_S_MAX = 8;
 const SHORT_TIMEOUTS = 0.5;
 /**
- * Payments of a bank's day come each minute. With two minutes a pending transfer expires while
- * others come, and the time between is idle.
+ * Timeout of pending transfers in the 'bank day' load, whose payments come in one burst per minute.
+ * With 2 minutes they expire during a burst, and the time between bursts stays idle.
  */
 const TIMEOUT_S_OF_DAY = 120;
 const STATEMENTS = 0.5;
 /**
- * A client uses the id of one of so many last requests by mistake, which are still under way as a
- * rule.
+ * Number of newest requests, usually still in flight, from which a deliberately duplicated id is
+ * taken.
  */
 const CLASH_ROWS = 4;
-/** Half of the repetitions are of the last so many requests, which memory still holds. */
+/**
+ * Half of all repeats pick from this number of newest requests, which the servers should still have
+ * in memory.
+ */
 const RECENT = 2_000;
 const TRIES = 4;
-/** One client brings in the past, so that it comes in order. */
+/** Number of the one client that sends all imports, so that they arrive in timestamp order. */
 const IMPORTER = 0;
 
 interface PendingTransfer {
@@ -53,7 +56,7 @@ interface PendingTransfer {
   readonly amount: number;
 }
 
-/** Draws the requests of a load, and is told of each that a client knows to be booked. */
+/** Generates the requests of a load. `booked` is called for each request that has succeeded. */
 export type RequestSource = Pick<Mix, 'next' | 'booked'>;
 
 export function mixOf(plan: Plan, accounts: Accounts, requests: Requests): RequestSource {
@@ -61,6 +64,9 @@ export function mixOf(plan: Plan, accounts: Accounts, requests: Requests): Reque
   return (plan.load.notes ?? 0) > 0 ? new ComplianceMix(mix, plan, accounts, requests) : mix;
 }
 
+/**
+ * Draws the requests of an ordinary load, with each kind in the proportion that the plan specifies.
+ */
 export class Mix {
   readonly #plan: LoadPlan;
   readonly #accounts: Accounts;
@@ -69,9 +75,12 @@ export class Mix {
   readonly #drawDebit: DrawAccount;
   readonly #pendings: Pendings;
   #rival: NewRequest | null = null;
-  /** Requests that were just booked are read before anything else is asked. */
+  /**
+   * Reads of just-acknowledged transfers, which test read-your-writes. They are sent before any
+   * newly drawn request.
+   */
   readonly #readBacks: NewRequest[] = [];
-  /** All requests that fall due before this time are of the past. */
+  /** End of the import phase: requests that fall due earlier import historical transfers. */
   readonly #nowFromMs: number;
   readonly #spareFromMs: number;
   #doSpareUnitsRest = false;
@@ -98,7 +107,7 @@ export class Mix {
     return this.#doSpareUnitsRest ? this.#accounts.unchosen(account) : account;
   }
 
-  /** A request may depend on `dueMs`, the time at which it falls due. */
+  /** Draws the request that falls due at `dueMs`, in ms from the start of the load. */
   next(dueMs: number): NewRequest {
     this.#doSpareUnitsRest = dueMs < this.#spareFromMs;
     const request = this.#draw(dueMs);
@@ -138,7 +147,10 @@ export class Mix {
     return point < newAccounts ? this.#newAccounts() : this.#transfer();
   }
 
-  /** The load tells of each request that a client knows to be booked. */
+  /**
+   * Call it when a request has succeeded. A pending transfer can then be resolved, and a write may
+   * be read back.
+   */
   booked(row: number): void {
     this.#pendings.booked(row);
     const { readBacks = 0 } = this.#plan;
@@ -148,8 +160,8 @@ export class Mix {
   }
 
   /**
-   * Asks clients of the two other zones, and so two other servers, for the transfer and for its
-   * account.
+   * Queues reads of a just-booked transfer and of its account, from clients in the two other zones
+   * and so through two other servers.
    */
   #readBack(row: number): void {
     const { client, debit, credit } = this.#requests;
@@ -166,7 +178,10 @@ export class Mix {
     return { kind: RequestKind.transfer, ...this.#drawSides(), amount: this.#amount() };
   }
 
-  /** Imports must come in the order of time: a unit refuses what is older than its newest row. */
+  /**
+   * Draws an import of a historical transfer. One client sends them all in order, because a unit
+   * refuses an import that is older than its newest row.
+   */
   #ofPast(): NewRequest {
     const requests = this.#requests;
     requests.firstOfNow = requests.count + 1;
@@ -180,8 +195,8 @@ export class Mix {
   }
 
   /**
-   * Some transfers are a fee that goes to the spread account, or money that comes from it, and some
-   * name nobody's account.
+   * Draws the two accounts of a transfer. Sometimes one is the bank's spread (sharded) account, as
+   * for a fee, or an account that does not exist.
    */
   #drawSides(): { debit: number; credit: number } {
     const { spread = 0, nobodys = 0 } = this.#plan;
@@ -210,12 +225,14 @@ export class Mix {
     return { debit, credit: other === debit ? this.#neighbour(debit) : other };
   }
 
-  /** A unit's only account is its own neighbour. */
+  /**
+   * Draws another account in the same unit as `debit`. Returns `debit` if the unit has no other.
+   */
   #neighbour(debit: number): number {
     const own = this.#accounts.ofUnit[this.#accounts.unitOf[debit]!]!;
     if (own.length < 2) return debit;
     const at = this.#random.below(own.length - 1);
-    // The last account stands in for the debit account, which the draw must not give.
+    // If the draw hits the debit account, use the last account, which the draw leaves out.
     return own[at] === debit ? own[own.length - 1]! : own[at]!;
   }
 
@@ -260,8 +277,9 @@ export class Mix {
   }
 
   /**
-   * Half of these transfers balance both sides, since only theirs learn from the other unit how
-   * much. An account is closed for a second at most: it refuses all transfers meanwhile.
+   * Draws a balancing or closing transfer. Half of them balance both sides, because only those need
+   * the other unit to determine the amount. A closing transfer expires after 1 s, because a closed
+   * account refuses everything.
    */
   #special(): NewRequest {
     const { balancingDebit, balancingCredit, balancingBoth } = RequestKind;
@@ -272,8 +290,8 @@ export class Mix {
     const kind = isBoth ? balancingBoth : this.#random.pick(others);
     const timeout = atOnce.includes(kind) ? 0 : TIMEOUT_S_MIN;
     const { debit, credit } = this.#drawSides();
-    // Popular accounts pay more than they get, so that something is left to move only from the
-    // others to them.
+    // Swap the sides: popular accounts pay more than they get, so a balance to move is left only in
+    // the other direction.
     return { kind, debit: credit, credit: debit, amount: this.#amount(), timeout };
   }
 
@@ -288,7 +306,10 @@ export class Mix {
     return { kind, debit, credit, amount: this.#amount(), transfers };
   }
 
-  /** The payment of a chain over units is plain, reserves, or ends what was reserved. */
+  /**
+   * Draws a cross-unit chain. Its main transfer is an ordinary one, a pending one, or the post or
+   * void of an earlier one.
+   */
   #wideChain(transfers: number): NewRequest {
     const random = this.#random;
     if (this.#pendings.count > 0 && random.chance(ENDING)) {
@@ -314,13 +335,19 @@ export class Mix {
     return wideChains > 0 && this.#random.chance(wideChains);
   }
 
-  /** Where only one unit is in use, the account itself may come back. */
+  /**
+   * Draws an account in another unit than `account`. May return `account` itself if only one unit
+   * is in use.
+   */
   #stranger(account: number): number {
     const others = this.#accounts.notOfUnit[this.#accounts.unitOf[account]!]!;
     return others.length === 0 ? account : this.#inUse(this.#random.pick(others));
   }
 
-  /** The accounts are for somebody whose clients are near the drawn one. */
+  /**
+   * Draws a request that creates 2 or more accounts. Its `debit` is an existing account, whose
+   * spare unit, if it has one, gets some of the new ones.
+   */
   #newAccounts(): NewRequest {
     const account = this.#drawDebit();
     const amount = 2 + this.#random.below(NEW_ACCOUNTS_MAX - 1);
@@ -340,7 +367,10 @@ export class Mix {
     return this.#random.chance(STATEMENTS) ? RequestKind.statement : RequestKind.look;
   }
 
-  /** Only a request that was answered is repeated. Null means that none was found. */
+  /**
+   * Draws a repeat of an earlier write that has been answered. Returns null if a few tries find
+   * none.
+   */
   #repeat(): NewRequest | null {
     const { count, transfers, outcome, kind, debit, credit, amount, timeout, of } = this.#requests;
     const random = this.#random;

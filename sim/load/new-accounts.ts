@@ -2,17 +2,17 @@ import { AccountFlag, AccountWord, RECORD_WORDS } from '../../ledger/layout.ts';
 import { type Accounts, CODE, LEDGER } from './accounts.ts';
 import { NONE, type Requests } from './requests.ts';
 
-/** A chain has so many new accounts at the most. */
+/** Maximum number of new accounts in one chain. */
 export const NEW_ACCOUNTS_MAX = 4;
-/** One chain in so many begins with a spread account. */
+/** Every 5th chain of new accounts starts with a spread (sharded) account. */
 const SPREAD_EVERY = 5;
 /**
- * One chain in so many ends with an account that is there already, and differs, so that nothing of
- * it may ever be created.
+ * Every 4th chain of new accounts ends with an id that already exists with other fields, so that
+ * the whole chain must fail.
  */
 const TAKEN_EVERY = 4;
 
-/** New accounts that are not spread have these flags in turn. */
+/** Flags that new accounts get in rotation, unless they are spread (sharded). */
 const FLAGS = [
   0,
   AccountFlag.debitsMustNotExceedCredits,
@@ -20,20 +20,24 @@ const FLAGS = [
   AccountFlag.history,
 ] as const;
 
-/** A request of the kind `accounts` asks for several of these. */
+/** One of the accounts that a request of kind `accounts` creates. */
 export interface NewAccount {
-  /** An id has four words. */
+  /** The 128-bit id, as 4 words. */
   readonly id: Uint32Array;
   readonly flags: number;
-  /** Each unit gets a part of a spread account. */
+  /** Whether it is a spread (sharded) account, which has a part in every unit. */
   readonly isSpread: boolean;
-  /** A taken account is the load's first, which has no user data. */
+  /**
+   * Whether the id is that of the load's first account, which exists with other user data. Creating
+   * it must fail.
+   */
   readonly isTaken: boolean;
 }
 
 /**
- * New accounts follow from the row that first asks for them. Each is of a party of its own, and so
- * of anyone's unit. A customer of a spare unit opens every other one there.
+ * Returns the accounts that the request with index `origin` creates, which are derived from that
+ * index. Each has its own party (customer), and so an arbitrary unit. If the request's `debit`
+ * account was steered into a spare unit, every second new account goes there too.
  */
 export function newAccountsOf(
   { amount, debit }: Requests,
@@ -52,7 +56,10 @@ export function newAccountsOf(
   });
 }
 
-/** A rival or a repetition asks for the accounts of an earlier row. */
+/**
+ * Returns the index of the request that first tried to create the same accounts as `row`. A repeat
+ * or a racing rival refers to an earlier request.
+ */
 export function firstAskedBy(requests: Requests, row: number): number {
   const origin = requests.origin(row);
   const of = requests.of[origin]!;
@@ -64,8 +71,9 @@ export function mustFail(of: number): boolean {
 }
 
 /**
- * A rival asks for the accounts of another row in reverse, so that it may begin in another unit.
- * Every other rival asks for each by itself, unless they must not be created.
+ * Whether a request creates its accounts independently and not as a chain. Every second rival (a
+ * request that races an earlier one for the same accounts) does so, unless the chain is meant to
+ * fail.
  */
 export function isOneByOne(requests: Requests, row: number): boolean {
   const origin = requests.origin(row);
@@ -73,6 +81,10 @@ export function isOneByOne(requests: Requests, row: number): boolean {
   return of !== origin && origin % 2 === 0 && !mustFail(of);
 }
 
+/**
+ * Returns the packed records of a request for new accounts. A rival sends them in reverse, so that
+ * its chain may start in another unit.
+ */
 export function newAccountRecords(requests: Requests, known: Accounts, row: number): Uint32Array {
   const of = firstAskedBy(requests, row);
   const accounts = newAccountsOf(requests, known, of);

@@ -9,33 +9,37 @@ import { PASSING_ERRORS } from './policy.ts';
 import { NONE, type Requests } from './requests.ts';
 import type { Wire } from './wire.ts';
 
-/** This share of repetitions has other notes than the first request. */
+/** Fraction of repeated requests whose transfer notes differ from those of the original. */
 const OTHER_NOTES = 0.4;
-/** The notes of so many consecutive requests share a reference. */
+/** Number of consecutive requests whose transfer notes share a payment reference. */
 const REFERENCE_ROWS = 8;
 const PADDING_MAX = 80;
 const VALUE_DAY = 2026_01_01;
 const NAMES = /note \d+\.\d+;/g;
 
-/** Lists the names of all notes whose texts are among these bytes. */
+/** Returns the unique names of all transfer notes whose texts occur in the bytes. */
 export function noteNamesIn({ buffer, byteOffset, byteLength }: ArrayBufferView): string[] {
   return Buffer.from(buffer, byteOffset, byteLength).toString('latin1').match(NAMES) ?? [];
 }
 
-/** A note is named after the request that first sent it, and its transfer's place in that. */
+/**
+ * Returns the unique name that the text of a transfer note contains. It consists of the index of
+ * the request that wrote the note, and the index of the transfer in that request.
+ */
 export function noteName(row: number, member: number): string {
   return `note ${row}.${member};`;
 }
 
 /**
- * Puts notes on the transfers of a load. Each text has its name in it, so that it can be recognized
- * in an answer or a file. Nothing is drawn: all follows from the seed, the rows and the ids.
+ * Attaches notes (remittance texts) to the transfers of a load. Each text contains a unique name,
+ * so that it can be recognized in a response or a file. No random stream is used: everything is
+ * derived from the seed, the request indexes and the ids.
  */
 export class LoadNotes {
   readonly share: number;
-  /** For each request, these events were answered with `exists_with_different_note`. */
+  /** By request index, the indexes of the transfers that got `exists_with_different_note`. */
   readonly differing = new Map<number, readonly number[]>();
-  /** Clients got these errors, which say more than that a server is away or busy. */
+  /** The errors that clients got, except transient ones (server unavailable or busy). */
   readonly errors: EvenkeelError[] = [];
   readonly #requests: Requests;
   readonly #wire: Wire;
@@ -48,7 +52,10 @@ export class LoadNotes {
     this.#seed = seed;
   }
 
-  /** Makes one request of these rows, with the notes behind all records. */
+  /**
+   * Packs the transfers of the requests `rows` into one message, with their notes after all the
+   * records.
+   */
   request(rows: readonly number[]): Uint32Array {
     const records = rows.map((row) => this.#wire.records(row));
     if (this.share === 0) return records.length === 1 ? records[0]! : concat(records);
@@ -61,7 +68,10 @@ export class LoadNotes {
     return concat([...records, ...notes]);
   }
 
-  /** The id decides, so two transfers with one id both have a note or both have none. */
+  /**
+   * Returns the indexes of a request's transfers that have a note. An account block always has one.
+   * Otherwise it depends on the id, so two transfers with one id both have a note or neither.
+   */
   notedMembers(row: number): number[] {
     const records = this.#wire.records(row);
     return Array.from({ length: this.#requests.transfers[row]! }, (_, i) => i).filter((member) => {
@@ -73,7 +83,10 @@ export class LoadNotes {
     });
   }
 
-  /** A request sends the notes of this row. */
+  /**
+   * Returns the index of the request whose notes `row` sends: usually the original for a repeat,
+   * and otherwise `row` itself.
+   */
   authorOf(row: number): number {
     const again = this.#requests.again[row]!;
     return again === NONE || this.#draw(row, -1) < OTHER_NOTES ? row : again;
@@ -83,7 +96,10 @@ export class LoadNotes {
     return `order ${Math.floor(this.#requests.origin(row) / REFERENCE_ROWS)}`;
   }
 
-  /** The gateway adds the nonce and the hash. */
+  /**
+   * Returns the packed note that the request `author` wrote for its transfer `member`. The gateway
+   * adds the nonce and the hash.
+   */
   packed(author: number, member: number): Uint32Array {
     const padding = '.'.repeat(this.#draw(author, member + 16) * PADDING_MAX);
     const fields = [this.referenceOf(author), noteName(author, member) + padding];
@@ -97,8 +113,9 @@ export class LoadNotes {
   }
 
   /**
-   * Records which events had another note than the stored one, and gives them the status `exists`:
-   * that is what the answer says about the money, which the other checks judge.
+   * Records which transfers of a request got `exists_with_different_note`, and returns the results
+   * with that status replaced by `exists`. That is what it means for the money, which the other
+   * checks examine.
    */
   answered(row: number, results: Uint32Array): Uint32Array {
     if (this.share === 0) return results;
@@ -115,7 +132,7 @@ export class LoadNotes {
     if (this.share > 0 && !PASSING_ERRORS.has(error.code)) this.errors.push(error);
   }
 
-  /** Gives a number from 0 to below 1. */
+  /** Hashes the seed, `a` and `b` to a number in [0, 1). */
   #draw(a: number, b: number): number {
     let hash = Math.imul(a ^ this.#seed, 0x9e37_79b1) + b;
     for (const factor of [0x85eb_ca6b, 0xc2b2_ae35]) hash = Math.imul(hash ^ (hash >>> 15), factor);

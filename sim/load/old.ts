@@ -10,7 +10,10 @@ import type { Wire } from './wire.ts';
 const TRIES = 8;
 const NEVER_POSTED = Flag.closingDebit | Flag.closingCredit;
 
-/** Mixes in requests about transfers of any age: it repeats them, ends their holds, and reads them. */
+/**
+ * Wraps another request source, and mixes in requests about transfers of any age, to test
+ * archiving: repeats, posts and voids, and reads.
+ */
 export class OldMix implements RequestSource {
   readonly #inner: RequestSource;
   readonly #plan: Plan;
@@ -49,7 +52,10 @@ export class OldMix implements RequestSource {
     this.#inner.booked(row);
   }
 
-  /** Nobody else may touch the accounts of a request that runs alone. */
+  /**
+   * Whether a request is an answered write that others may refer to. One that needs its accounts to
+   * itself is excluded.
+   */
   #isAnsweredWrite(row: number): boolean {
     const { asked, outcome, transfers } = this.#load.requests;
     const isAnswered = outcome[row] === Outcome.ok || outcome[row] === Outcome.refused;
@@ -63,7 +69,11 @@ export class OldMix implements RequestSource {
     return { kind: kind[row] as RequestKind, ...sides, ...rest, ...asked.get(row), again: row };
   }
 
-  /** The hold may be open, ended or refused. Some ends have a payment before them in a chain. */
+  /**
+   * Draws a post or void of a random transfer of the request `row`, or returns null if that was not
+   * sent as pending. It may be open, resolved or refused by now. Sometimes a payment precedes the
+   * post or void in a chain.
+   */
   #end(row: number): NewRequest | null {
     const [{ requests, wire }, random] = [this.#load, this.#random];
     const member = random.below(requests.transfers[row]!);
@@ -92,7 +102,10 @@ export class OldMix implements RequestSource {
     };
   }
 
-  /** Looks the transfers up, or asks for a statement from their time on. */
+  /**
+   * Draws a lookup of an earlier request's transfers, or a statement from their time on. Returns
+   * null if its debit account is not a customer's.
+   */
   #read(of: number): NewRequest | null {
     const { accounts, requests, wire } = this.#load;
     const debit = requests.debit[of]!;

@@ -4,19 +4,22 @@ import type { World } from '../world/world.ts';
 import type { Accounts } from './accounts.ts';
 
 const ACCOUNTS_PER_REQUEST = 4_096;
-/** Another server is asked for the same accounts when there is no answer by then. */
+/** Time without a response after which the same accounts are requested through the next server. */
 const PATIENCE_US = 2_000_000;
 
-/** Creates the accounts of a load, a request at a time, through any server that answers. */
+/** Creates the accounts of a load, one request at a time, through any server that responds. */
 export class Opening {
   readonly #world: World;
   readonly #accounts: Accounts;
   readonly #isPast: boolean;
-  /** All accounts before this one are known to be there. */
+  /** Number of the first account that is not yet known to exist. */
   #next = 0;
   #tries = 0;
 
-  /** Accounts of the past are imported, so that transfers of the past can be too. */
+  /**
+   * Starts creating the accounts. With `isImport` they are imported with old timestamps, so that
+   * old transfers can be imported too.
+   */
   constructor(world: World, accounts: Accounts, isPast = false) {
     this.#world = world;
     this.#accounts = accounts;
@@ -35,7 +38,7 @@ export class Opening {
     this.#tries += 1;
     const attempt = this.#tries;
     const { count } = this.#accounts;
-    // The spread account comes last, and alone, since nobody can import it.
+    // The spread account comes last and in its own request, because it cannot be imported.
     const isLast = this.#next === count;
     const to = isLast ? count + 1 : Math.min(count, this.#next + ACCOUNTS_PER_REQUEST);
     const records = isLast

@@ -1,8 +1,11 @@
-/** Imports are of the day before simulated clocks start, ns. */
+/** Timestamp of the first imported record, in ns: one day before the simulated clocks start. */
 const PAST_NS = 1_767_139_200_000_000_000n;
 const STEP_NS = 1_000_000n;
 
-/** Whatever has a higher `order` was done later. The timestamp has two words. */
+/**
+ * Writes the timestamp of the `order`-th imported record to `words[at]`, as 2 words. Timestamps
+ * ascend with `order`.
+ */
 export function putPast(order: number, words: Uint32Array, at: number): void {
   const timeNs = PAST_NS + BigInt(order) * STEP_NS;
   words[at] = Number(timeNs & 0xffff_ffffn);

@@ -1,17 +1,17 @@
 import type { Random } from '../world/random.ts';
 import { NONE, RequestKind, type Requests } from './requests.ts';
 
-/** Each list keeps so many pending transfers; others are left to expire. */
+/** Maximum number of pending transfers in each list. Further ones are left to expire. */
 const ROWS_MAX = 1_024;
 const RECENT_ROWS = 8;
 /**
- * This share is left alone until it expires within the time that units take to agree on a chain
- * that ends it.
+ * Fraction of pending transfers that are resolved only just before they expire, so that the expiry
+ * races with the cross-unit chain that resolves them.
  */
 const LEFT_ALONE = 0.3;
 const LAST_MOMENT_MS = 12;
 
-/** Knows the pending transfers that are booked and that nobody resolves yet, by their rows. */
+/** The booked pending transfers for which no post or void has been drawn yet, by request index. */
 export class Pendings {
   readonly #requests: Requests;
   readonly #random: Random;
@@ -19,7 +19,10 @@ export class Pendings {
   readonly #waiting: number[] = [];
   readonly #leftAlone: number[] = [];
 
-  /** With `endsLate` somebody asks for those whose last moment has come. */
+  /**
+   * With `endsLate`, some pending transfers are set aside for takeExpiring(), which the caller must
+   * then poll.
+   */
   constructor(requests: Requests, random: Random, endsLate: boolean) {
     this.#requests = requests;
     this.#random = random;
@@ -30,10 +33,13 @@ export class Pendings {
     return this.#waiting.length;
   }
 
-  /** The load tells of each request that a client knows to be booked. */
+  /**
+   * Call it when a request has succeeded. Adds it to the pool if it is a new, unresolved pending
+   * transfer.
+   */
   booked(row: number): void {
     const { again, count, kind, of } = this.#requests;
-    // A post or void may have been on its way before the pending transfer was answered.
+    // A post or void may have been sent before the pending transfer was acknowledged.
     const isEnded = row + 1 < count && of[row + 1] === row;
     if (kind[row] !== RequestKind.pending || isEnded || again[row] !== NONE) return;
     const isLeftAlone = this.#endsLate && this.#random.chance(LEFT_ALONE);
@@ -49,7 +55,10 @@ export class Pendings {
     return this.#take(this.#random.below(Math.min(RECENT_ROWS, this.count)));
   }
 
-  /** Null means that no pending transfer is about to expire. */
+  /**
+   * Removes and returns the request index of a set-aside pending transfer that is about to expire,
+   * or null if there is none.
+   */
   takeExpiring(nowMs: number): number | null {
     const { dueMs, timeout } = this.#requests;
     const leftMs = (row: number) => dueMs[row]! + timeout[row]! * 1_000 - nowMs;
@@ -57,7 +66,10 @@ export class Pendings {
     return at < 0 ? null : this.#leftAlone.splice(at, 1)[0]!;
   }
 
-  /** The newest row has the age 0. */
+  /**
+   * Removes and returns the request index that is `age` positions from the end of the list. 0 is
+   * the last one.
+   */
   #take(age: number): number {
     const rows = this.#waiting;
     const at = rows.length - 1 - age;

@@ -1,36 +1,40 @@
 import { STREAM_PACE as CLIENT_STREAM_PACE } from '../../proto/flow/pace.ts';
 import type { Random } from '../world/random.ts';
 
-// This file mirrors client/ with its defaults: one stream a client with many in flight, calls for
-// reads and chains, the way through the addresses, growing delays, pings, patience with who was
-// often silent, and all time-outs. It leaves out the bytes, HTTP/2's windows, and that a client
-// which waits for nothing sends no pings.
+// The retry policy of the simulated clients. It mirrors client/ with its defaults: one pipelined
+// stream per client, unary calls for reads and chains, failover through the addresses, exponential
+// backoff, keepalive pings with an adaptive timeout, and all other timeouts. It does not model the
+// bytes on the wire, HTTP/2 flow control, or that an idle client sends no pings.
 
-/** A request is tried again for so long before it is given up, unless a load says otherwise. */
+/** Default time for which a client retries a request before it gives up. */
 export const RETRY_WINDOW_MS = 60_000;
 /**
- * A server that leaves pings unanswered for so long counts as dead; pings go out twice as often.
+ * Keepalive timeout: a server that answers no ping for this long counts as dead. Pings are sent at
+ * half this interval.
  */
 export const SILENCE_TIMEOUT_US = 1_000_000;
 export const PING_US = SILENCE_TIMEOUT_US / 2;
 const STALL_TIMEOUT_US = 10_000_000;
 const DELAY_US_MIN = 20_000;
 const DELAY_US_MAX = 1_000_000;
-/** An overloaded server asks for so long a pause, and for twice as long with each refusal. */
+/** Initial backoff after an `overloaded` error. It doubles with each further failure. */
 const OVERLOADED_US_MIN = 500_000;
 const OVERLOADED_US_MAX = 10_000_000;
 
-/** The client's own limit for a stream is 8,192 in flight, but a server reads no more than this. */
+/**
+ * Settings of a stream's adaptive limit on transfers in flight. The real client allows 8,192, but a
+ * server reads at most 4,096.
+ */
 export const STREAM_PACE = { ...CLIENT_STREAM_PACE, max: 4_096 } as const;
 
-/** These errors say that the request itself is wrong, so no other try would change them. */
+/** Error codes that a client does not retry, because another attempt would get the same error. */
 export const FINAL_ERRORS: ReadonlySet<string> = new Set([
   'invalid_request',
   'unknown_ledger',
   'release_too_old',
   'archived',
 ]);
-/** These errors say that the server is away or busy. */
+/** Error codes that mean that the server is unavailable or busy, so that a retry may succeed. */
 export const PASSING_ERRORS: ReadonlySet<string> = new Set([
   'unavailable',
   'outcome_unknown',
@@ -38,7 +42,10 @@ export const PASSING_ERRORS: ReadonlySet<string> = new Set([
   'disk_full',
 ]);
 
-/** Clients try all addresses at once, and then wait longer with each round. */
+/**
+ * Returns the delay before the next attempt: none until every address has failed once, and then
+ * exponential backoff with jitter.
+ */
 export function retryDelayUs(failures: number, addresses: number, random: Random): number {
   const rounds = failures - addresses;
   if (rounds < 0) return 0;
@@ -47,8 +54,8 @@ export function retryDelayUs(failures: number, addresses: number, random: Random
 }
 
 /**
- * After a refusal for overload a client waits at once, for the others mostly have too much to do
- * too.
+ * Returns the backoff after an `overloaded` error, with jitter. It applies from the first failure
+ * on, because the other servers are usually overloaded too.
  */
 export function overloadedDelayUs(failures: number, random: Random): number {
   const delayUs = Math.min(OVERLOADED_US_MIN * 2 ** Math.min(failures - 1, 16), OVERLOADED_US_MAX);
@@ -59,12 +66,15 @@ export function stallTimeoutUs(failures: number, addresses: number): number {
   return growing(STALL_TIMEOUT_US, failures, addresses);
 }
 
-/** A machine must take a connection within this time. */
+/** Returns the timeout for establishing a connection, after `failures` failed attempts. */
 export function connectTimeoutUs(failures: number, addresses: number): number {
   return growing(SILENCE_TIMEOUT_US, failures, addresses);
 }
 
-/** Time-outs grow with every round over all addresses, since slow is not dead. */
+/**
+ * Doubles a timeout for each full round of failures over all addresses, up to 16 times its value,
+ * because a server may be slow and not dead.
+ */
 function growing(timeoutUs: number, failures: number, addresses: number): number {
   return timeoutUs * 2 ** Math.min(Math.floor(failures / addresses), 4);
 }

@@ -1,7 +1,7 @@
 import type { LoadPlan } from '../plan/plan.ts';
 import type { Random } from '../world/random.ts';
 
-/** Where one account is hot, half of all transfers debit it. */
+/** Number of the account that half of all transfers debit under the popularity 'one hot'. */
 export const HOT_ACCOUNT = 0;
 
 export type DrawAccount = () => number;
@@ -21,7 +21,10 @@ export function popularity(
   }
 }
 
-/** The n-th account is asked for 1/n as often as the first. */
+/**
+ * Returns a sampler of account numbers with a Zipf distribution: the n-th account is drawn 1/n as
+ * often as the first.
+ */
 function zipf(accounts: number, random: Random): DrawAccount {
   const upTo = new Float64Array(accounts);
   let sum = 0;

@@ -6,7 +6,7 @@ export type SeenTransfer = Pick<
   TransferFields,
   'id' | 'debit' | 'credit' | 'amount' | 'timestamp'
 > & {
-  /** A PendingState. */
+  /** The transfer's `PendingState` at the time of the read. */
   readonly state: number;
 };
 
@@ -16,26 +16,29 @@ export type Balances = Pick<
 >;
 
 export interface SeenAccount extends Balances, Pick<AccountFields, 'id' | 'flags'> {
-  /** A statement has the newest transfers, newest first. A look-up has null. */
+  /** For a statement, the newest transfers, newest first. Null for a lookup of the account. */
   readonly transfers: readonly SeenTransfer[] | null;
 }
 
-/** What one read has found. */
+/** The decoded response to one read or erasure request of the simulated load. */
 export interface Reading {
-  /** The row of the request in the load. */
+  /** Index of the request in the load's request table. */
   readonly row: number;
   readonly accounts: readonly SeenAccount[];
   readonly transfers: readonly SeenTransfer[];
-  /** A read of notes has these instead, each with its packed note. */
+  /**
+   * For a read of transfer notes: each transfer found, with its packed note or null. `accounts` and
+   * `transfers` are then empty.
+   */
   readonly noted?: readonly {
     readonly transfer: TransferFields;
     readonly note: Uint32Array | null;
   }[];
-  /** An erasure has an ErasureStatus for each id. */
+  /** For an erasure of transfer notes: the `ErasureStatus` of each id. */
   readonly erasures?: readonly number[];
 }
 
-/** Unpacks the answer to a look-up of accounts. */
+/** Decodes the response to a lookup of accounts. */
 export function seenAccounts(words: Uint32Array): SeenAccount[] {
   return Array.from({ length: words.length / RECORD_WORDS }, (_, i) => ({
     ...unpackAccount(words, i * RECORD_WORDS),
@@ -43,7 +46,10 @@ export function seenAccounts(words: Uint32Array): SeenAccount[] {
   }));
 }
 
-/** Unpacks a page of a statement, which is empty if there is no such account. */
+/**
+ * Decodes a page of an account statement. Returns the account with its transfers, or an empty array
+ * if it does not exist.
+ */
 export function seenStatement(words: Uint32Array): SeenAccount[] {
   if (words.length === 0) return [];
   return [{ ...unpackAccount(words, 0), transfers: seenTransfers(words.subarray(RECORD_WORDS)) }];

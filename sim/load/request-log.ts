@@ -1,41 +1,44 @@
 /**
- * The log has a column for each fact and a row for each request: a minute at 10,000 a second is
- * 600,000 rows.
+ * The timing and outcome of every request of a run, from which the report's metrics are computed.
+ * It is columnar, with one element per request in each array, because a minute at 10,000 per second
+ * is 600,000 requests.
  */
 export interface RequestLog {
   readonly count: number;
-  /** Requests ascend by the time at which they fell due. */
+  /** When each request fell due, in ms from the start of the load. Ascending. */
   readonly dueMs: Float64Array;
-  /**
-   * The time is that of the final answer, or that at which the client gave up; NaN means neither.
-   */
+  /** When each request got its final response or was given up, in ms. NaN if neither happened. */
   readonly answeredMs: Float64Array;
-  /** The unit is that of the debit account, or of what was read. */
+  /** The unit of each request's debit account, or of the account that it read. */
   readonly unit: Uint16Array;
-  /** Zones are numbered hz1, hz2, sh1. */
+  /**
+   * Index of the zone of each request's client. In the built-in topologies the order is hz1, hz2,
+   * sh1.
+   */
   readonly zone: Uint8Array;
-  /** Clients are numbered as clients.ts says. */
+  /** Number of the client that sent each request. Client numbers rotate through the zones. */
   readonly client: Uint16Array;
-  /** The first try is no retry. */
+  /** How often each request was resent, not counting the first attempt. */
   readonly retries: Uint8Array;
-  /** The client had a connection and sent the request then. NaN means that it never did. */
+  /** When each request was first sent over a connection, in ms. NaN if it never was. */
   readonly sentMs: Float64Array;
-  /** The request was sent for the second time then. NaN means that it never was. */
+  /** When each request was sent for the second time, in ms. NaN if it never was. */
   readonly sentAgainMs: Float64Array;
-  /** A read has 0 transfers, and a chain more than 1. */
+  /** Number of transfers in each request: 0 for a read, and more than 1 for a chain. */
   readonly transfers: Uint8Array;
   readonly outcome: Uint8Array;
 }
 
+/** How a request ended, as its client sees it. */
 export const Outcome = {
-  /** The request had no final answer when the run ended. */
+  /** No final response yet, or none by the end of the run. */
   open: 0,
-  /** The transfer is booked, or the account was read. */
+  /** Success: the write is booked, or the read returned its result. */
   ok: 1,
-  /** The ledger's rules refused the request, as its client had to expect. */
+  /** The ledger's rules refused the request, which is a normal business result. */
   refused: 2,
-  /** The client gave up on an error, and the request may have been done. */
+  /** The client gave up, and does not know whether the request was applied. */
   failed: 3,
-  /** The client gave up, and knows that nothing was done. */
+  /** The client gave up, and knows that the request was not applied. */
   undone: 4,
 } as const;

@@ -1,41 +1,47 @@
 import type { RequestLog } from './request-log.ts';
 import type { Succession } from './succession.ts';
 
+/** The kinds of request that the simulated clients send. */
 export const RequestKind = {
-  /** A plain transfer may go over two units. */
+  /** A single ordinary transfer, within one unit or between two. */
   transfer: 0,
   pending: 1,
-  /** A post stands alone, or is the payment of a chain. */
+  /**
+   * The post of the pending transfer of an earlier request, alone or as the main transfer of a
+   * chain.
+   */
   post: 2,
   void: 3,
-  /** The members of a chain are told in wire.ts. */
+  /** A chain of linked transfers: a payment and 1 or 2 fees, as built in wire.ts. */
   chain: 4,
-  /** A client looks up the account that stands as `debit`. */
+  /** A lookup of the account in the request's `debit`. */
   look: 5,
-  /** A statement has the newest rows of an account. */
+  /** A read of an account with its newest transfers. */
   statement: 6,
-  /** Balancing transfers move as much as there is on that side, and the amount at most. */
+  /** A balancing transfer, which moves as much as the debit account has, up to the amount. */
   balancingDebit: 7,
   balancingCredit: 8,
   balancingBoth: 12,
-  /** A transfer that balances its credit side, and stays pending until it expires. */
+  /** A pending transfer that balances its credit account, and is left to expire. */
   pendingCredit: 11,
-  /** Closing transfers are pending, and close that account until they expire. */
+  /** A pending transfer that closes its debit account until it expires. */
   closingDebit: 9,
   closingCredit: 10,
-  /** A chain opens `amount` new accounts, see new-accounts.ts. */
+  /** A chain that creates `amount` new accounts, as built in new-accounts.ts. */
   accounts: 13,
-  /** A client looks up all transfers of the request `of` by their ids. */
+  /** A lookup, by id, of all transfers of an earlier request. */
   find: 14,
-  /** A chain reserves its payment, and its last member posts a part of that. */
+  /** A chain that starts with a pending transfer, and whose last transfer posts a part of it. */
   bothPhases: 15,
-  /** The request lists its own `events`. */
+  /** A request whose transfers are listed explicitly in its `events`. */
   events: 16,
-  /** These read notes: of the transfers of `of`, of a statement, or by the reference of `of`. */
+  /** A lookup of an earlier request's transfers with their notes. */
   notesById: 17,
+  /** A statement of an account with the notes of its transfers. */
   notesOfAccount: 18,
+  /** A query for transfers and notes by the payment reference of an earlier request. */
   byReference: 19,
-  /** A client erases the notes of the request `of`. */
+  /** An erasure of the notes of an earlier request's transfers. */
   erasure: 20,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
@@ -46,116 +52,150 @@ export const NOTE_READS = [
   RequestKind.byReference,
 ] as const;
 
-/** An event is named by the row of its request and its place in that. */
+/**
+ * Identifies a transfer of the load by the index of its request (`row`) and its index in that
+ * request (`member`).
+ */
 export interface EventPlace {
   readonly row: number;
   readonly member: number;
 }
 
-/** This amount is sent as 2^128 - 1. */
+/** Sentinel amount that is sent as 2^128 - 1, which means "as much as possible". */
 export const ALL = -1;
 
+/** One explicitly listed transfer of a request. `debit` and `credit` are account numbers. */
 export interface NewEvent {
   readonly debit: number;
   readonly credit: number;
   readonly amount: number;
   readonly flags: number;
   readonly timeout: number;
-  /** The hold of a post or void. */
+  /** For a post or void, the pending transfer that it resolves. */
   readonly ends?: EventPlace;
   readonly isUnnamed?: boolean;
-  /** The event takes the id of this one, and its debit account or both its accounts. */
+  /**
+   * An earlier transfer whose id this one deliberately reuses. The two share the debit account or
+   * both accounts.
+   */
   readonly idOf?: EventPlace;
 }
 
+/** A request that the load has drawn. `debit` and `credit` are account numbers. */
 export interface NewRequest {
   readonly kind: RequestKind;
   readonly debit: number;
   readonly credit: number;
   readonly amount: number;
-  /** Only pending transfers have a time-out, in seconds. */
+  /** Timeout of a pending transfer, in seconds. */
   readonly timeout?: number;
-  /** A read, and a request for accounts, has 0 transfers, a chain more than 1, and all others 1. */
+  /**
+   * Number of transfers: 0 for a read or new accounts, and more than 1 for a chain or batch. The
+   * default is 1.
+   */
   readonly transfers?: number;
   /**
-   * This row is the request whose pending transfer is resolved, whose accounts are asked for too,
-   * or whose transfers are looked up.
+   * Index of the earlier request that this one refers to: whose pending transfer it resolves, whose
+   * accounts it also creates, or whose transfers it reads.
    */
   readonly of?: number;
-  /** An unnamed post or void leaves its accounts out. */
+  /** Whether a post or void omits its accounts, and so inherits them from its pending transfer. */
   readonly isUnnamed?: boolean;
-  /** A client has used the id of this request by mistake. */
+  /** Index of an earlier request whose id this one reuses, to simulate a client's mistake. */
   readonly idOf?: number;
-  /** This request is sent once more. */
+  /** Index of the earlier request that this one repeats, with the same ids and transfers. */
   readonly again?: number;
-  /** Any client may send a request that names none. */
+  /** Number of the client that must send the request. The default is a random one. */
   readonly client?: number;
   readonly events?: readonly NewEvent[];
-  /** Nothing else touches the request's accounts until it is answered. */
+  /**
+   * Whether nothing else touches the request's accounts until it is answered, so that its events
+   * must apply in order.
+   */
   readonly isAlone?: boolean;
   readonly isConsistent?: boolean;
-  /** A statement has only rows from this timestamp on. */
+  /** For a statement, the earliest timestamp to include, in ns. */
   readonly since?: bigint;
-  /** A consistent read is of these accounts, not of `debit` alone. */
+  /** For a consistent read, the numbers of the accounts to read instead of `debit`. */
   readonly accounts?: readonly number[];
 }
 
-/** No client was told a status yet. */
+/** Value of the `status` column while a request has no response. */
 export const NO_STATUS = 0;
+/** Value of a column of request indexes that refers to no request. */
 export const NONE = -1;
 
 const ROWS_AT_FIRST = 1 << 14;
 
 /**
- * A load may have millions of requests, so each fact has a column. Rows are in the order in which
- * requests fell due.
+ * Every request of a load with its outcome, in columns, because there may be millions. A request's
+ * index (`row`) is its position in the order in which requests fell due.
  */
 export class Requests {
   count = 0;
-  /** Transfers of earlier rows are imported. */
+  /**
+   * Index of the first request after the import phase. Earlier requests import historical
+   * transfers.
+   */
   firstOfNow = 0;
   dueMs = new Float64Array(ROWS_AT_FIRST);
   answeredMs = new Float64Array(ROWS_AT_FIRST);
   unit = new Uint16Array(ROWS_AT_FIRST);
   zone = new Uint8Array(ROWS_AT_FIRST);
   client = new Uint16Array(ROWS_AT_FIRST);
-  /** Requests that were sent more often count as sent 255 times. */
+  /** How often each request was sent, capped at 255. */
   tries = new Uint8Array(ROWS_AT_FIRST);
   sentMs = new Float64Array(ROWS_AT_FIRST);
   sentAgainMs = new Float64Array(ROWS_AT_FIRST);
   outcome = new Uint8Array(ROWS_AT_FIRST);
   transfers = new Uint8Array(ROWS_AT_FIRST);
   kind = new Uint8Array(ROWS_AT_FIRST);
-  /** Accounts stand by their numbers. */
+  /** Number of each request's debit account, as in `LoadAccounts`. */
   debit = new Uint32Array(ROWS_AT_FIRST);
   credit = new Uint32Array(ROWS_AT_FIRST);
   amount = new Uint32Array(ROWS_AT_FIRST);
   timeout = new Uint8Array(ROWS_AT_FIRST);
   longestTimeoutSeconds = 0;
-  /** These columns hold rows, or NONE. */
+  /** Index of the earlier request that each request resolves, races or reads, or NO_ROW. */
   of = new Int32Array(ROWS_AT_FIRST);
+  /** Index of the original request that each request repeats, or NO_ROW. */
   again = new Int32Array(ROWS_AT_FIRST);
   isUnnamed = new Uint8Array(ROWS_AT_FIRST);
-  /** A request has its own row as its id, unless a client made a mistake. */
+  /**
+   * Index of the request from which each request's ids are derived: its own, unless it deliberately
+   * reuses an id.
+   */
   idOf = new Int32Array(ROWS_AT_FIRST);
-  /** These rows have an id that is another row's too. */
+  /**
+   * Indexes of the requests that share a transfer id with a different request, because one reuses
+   * the other's id.
+   */
   readonly clashing = new Set<number>();
   /**
-   * The client was told this status, or NO_STATUS, and this timestamp. A chain has those of the
-   * member that failed.
+   * The status in each request's response, or NO_STATUS. For a refused chain it is that of the
+   * transfer that failed. The two timestamp columns belong to the same transfer.
    */
   status = new Uint32Array(ROWS_AT_FIRST);
   timestampLo = new Uint32Array(ROWS_AT_FIRST);
   timestampHi = new Uint32Array(ROWS_AT_FIRST);
-  /** Requests of several transfers were told these statuses. */
+  /**
+   * The status of each transfer in a response, by request index. Not set for requests with a single
+   * transfer.
+   */
   readonly statuses = new Map<number, readonly number[]>();
-  /** Requests of several events were told these timestamps. */
+  /**
+   * The timestamp of each event in a response, by request index. Not set for requests with a single
+   * transfer.
+   */
   readonly timestamps = new Map<number, readonly bigint[]>();
-  /** These reads and erasures were told that something is archived. */
+  /** Indexes of the reads and erasures whose response said that something is archived. */
   readonly archived = new Set<number>();
-  /** Null until a server was promoted. */
+  /** Decides which responses still count after a disaster promotion. Null until there is one. */
   succession: Succession | null = null;
-  /** Requests with their own events, and consistent reads, have more than the columns hold. */
+  /**
+   * The full `NewRequest`, by request index, where the columns don't suffice: for explicit events,
+   * consistent reads and statements with a start time.
+   */
   readonly asked = new Map<number, NewRequest>();
 
   add(request: NewRequest, dueMs: number, unit: number, client: number, zone: number): number {
@@ -191,13 +231,16 @@ export class Requests {
     if (this.tries[row]! < 255) this.tries[row]! += 1;
   }
 
-  /** The first row of a request says what its repetitions send. */
+  /**
+   * Returns the index of the original request that `row` repeats, or `row` itself if it is no
+   * repeat.
+   */
   origin(row: number): number {
     const again = this.again[row]!;
     return again === NONE ? row : again;
   }
 
-  /** Gives the timestamp that was told for each event of a request. */
+  /** Returns the timestamp that the response reported for each event of a request, in ns. */
   timestampsOf(row: number): readonly bigint[] {
     const one = (BigInt(this.timestampHi[row]!) << 32n) | BigInt(this.timestampLo[row]!);
     return this.timestamps.get(row) ?? [one];
@@ -207,7 +250,7 @@ export class Requests {
     return this.asked.get(row)?.isConsistent === true;
   }
 
-  /** Lists the accounts that a look-up or a statement asks for. */
+  /** Returns the numbers of the accounts that a lookup or a statement reads. */
   accountsRead(row: number): readonly number[] {
     return this.asked.get(row)?.accounts ?? [this.debit[row]!];
   }

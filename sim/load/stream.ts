@@ -26,11 +26,15 @@ import type { Wire } from './wire.ts';
 
 const CAUTIOUS_WINDOW = 16;
 const DEFECTS_MAX = 3;
-/** Rows that were sent leave the queue so many at a time. */
+/**
+ * Sent requests are removed from the front of the queue in bulk, once there are this number of
+ * them.
+ */
 const COMPACT_AT = 4_096;
 
+/** Settings and dependencies of one simulated client, shared by its stream and its unary calls. */
 export interface ClientOptions {
-  /** Servers know a client's connections by this name. */
+  /** Name by which servers identify this client's connections. */
   readonly peer: string;
   readonly pauses: PauseHistory<ServerId>;
   readonly world: World;
@@ -38,25 +42,34 @@ export interface ClientOptions {
   readonly wire: Wire;
   readonly notes: LoadNotes;
   readonly random: Random;
-  /** A client tries a request for so long before it gives it up. */
+  /** Time for which the client retries a request before it gives up. */
   readonly retryWindowMs: number;
-  /** This share of messages asks for balances. */
+  /** Fraction of stream messages that also request the resulting account balances. */
   readonly balances: number;
   /**
-   * Single transfers go out each so many ms, together in one request. With 1 each goes alone, as
-   * soon as it is due.
+   * Interval at which single transfers are sent, together in one request. With 1, each is sent
+   * alone as soon as it is due.
    */
   readonly batchMs: number;
-  /** If that request is a bundle, the server splits it by this map of slots. */
+  /**
+   * The map from hash slots to units, by which a server splits a coalesced request (independent
+   * single transfers sent together). Null if the client does not coalesce.
+   */
   readonly bundleSlots: Uint16Array | null;
-  /** The nearest server comes first. After a promotion the successor replaces all others here. */
+  /**
+   * The servers to try, nearest first. After a disaster promotion the promoted server is the only
+   * one.
+   */
   readonly addresses: readonly ServerId[];
-  /** The client has found a process at this address. */
+  /** Called when the client has connected to a running server. */
   reached(server: ServerId): void;
-  /** The delay is that of one way. */
+  /** Returns the one-way network delay to a server. */
   delayUs(server: ServerId): number;
   nowMs(): number;
-  /** The stream tells of each request that has its final answer or was given up. */
+  /**
+   * Called when the request `row` has its final response or is given up. `outcome` is an `Outcome`,
+   * and `delayUs` the time that the response still needs to reach the client.
+   */
   settle(row: number, outcome: number, delayUs: number): void;
 }
 
@@ -74,31 +87,38 @@ interface Connection {
   heardUs: number;
   pingUs: number;
   answered: boolean;
-  /** The youngest message that is answered was sent at this time. */
+  /** When the newest of the answered messages was sent. */
   answeredSentUs: number;
 }
 
-/** A stream carries single transfers, see policy.ts. */
+/**
+ * The pipelined stream over which one simulated client sends its single transfers, with keepalive,
+ * failover and retries as in client/.
+ */
 export class Stream {
   readonly #options: ClientOptions;
-  /** Rows from `#head` on are to be sent on the present connection. */
+  /** Indexes of the requests to send. Those before `#head` have been sent or given up. */
   #queue: number[] = [];
   #head = 0;
   /**
-   * Requests that are unanswered on the present connection stand here in order. All rows of the
-   * queue are younger.
+   * The unanswered requests on the current connection, oldest first. Every queued request is newer.
    */
   readonly #sent = new Set<Sent>();
   #connection: Connection | null = null;
   #retryUs = 0;
   #failures = 0;
-  /** The way through the addresses begins at this index. */
+  /** Index of the address at which failover starts: the one that last responded. */
   #start = 0;
   #progressUs = 0;
   readonly #pace = new Pace(STREAM_PACE);
-  /** A server had these rows on an earlier connection, and didn't answer. */
+  /**
+   * Indexes of the requests that were sent earlier without a result, and so may have been applied.
+   */
   readonly #mayBeDone = new Set<number>();
-  /** Servers failed at a row so often. */
+  /**
+   * Number of unexpected server errors so far, by request index. At DEFECTS_MAX the request is
+   * given up.
+   */
   readonly #defects = new Map<number, number>();
 
   constructor(options: ClientOptions) {
@@ -109,7 +129,7 @@ export class Stream {
     return this.#head === this.#queue.length && this.#sent.size === 0;
   }
 
-  /** Calls start at the address that answered last, too. */
+  /** Index of the address that last responded. The client's unary calls start there too. */
   get preferred(): number {
     return this.#start;
   }
@@ -118,7 +138,10 @@ export class Stream {
     this.#queue.push(row);
   }
 
-  /** The load calls this each millisecond in which something is unanswered. */
+  /**
+   * Connects, sends and times out as needed. Call it every simulated ms while any request is
+   * unanswered.
+   */
   tick(): void {
     if (this.idle) return;
     const { nowUs } = this.#options.world.scheduler;
@@ -126,8 +149,8 @@ export class Stream {
     if (this.#connection === null && nowUs >= this.#retryUs) this.#connect(nowUs);
     if (this.#connection !== null && nowUs >= this.#connection.openUs)
       this.#flush(this.#connection);
-    // Requests expire after the flush, so that what finds room goes out, however long answers took
-    // before.
+    // Expire after sending, so that whatever fits under the limit goes out, however slow earlier
+    // responses were.
     this.#expire();
   }
 
@@ -193,8 +216,8 @@ export class Stream {
   }
 
   /**
-   * The client is now like another process that has the same to ask, and has yet to learn who
-   * answers.
+   * Drops the connection and forgets which servers responded, as if a new client process took over
+   * the same requests.
    */
   #startAnew(): void {
     this.#start = 0;
@@ -222,7 +245,7 @@ export class Stream {
     this.#retryUs = this.#options.world.scheduler.nowUs + delayUs;
   }
 
-  /** A server that still runs finds the stream ended and lets go of what it has. */
+  /** Cancels the requests of a dropped connection on its server, if that process still runs. */
   #abandon({ to, process }: Connection, sent: readonly Sent[]): void {
     if (this.#options.world.host(to).server !== process) return;
     for (const { handle } of sent) handle?.cancel();
@@ -259,7 +282,10 @@ export class Stream {
     }
   }
 
-  /** The server reads the messages, unless its process is another by now. */
+  /**
+   * Delivers messages to the server's gateway, unless the connection was dropped or the server has
+   * restarted meanwhile.
+   */
   #hand(connection: Connection, batch: readonly Sent[]): void {
     if (this.#connection !== connection) return;
     const host = this.#options.world.host(connection.to);
@@ -286,7 +312,10 @@ export class Stream {
       this.#request(gateway, connection, part, hasBalances);
   }
 
-  /** What a bundle leaves without a result goes again alone, as in server/api/services/submit.ts. */
+  /**
+   * Submits transfers to the gateway as one request. A transfer that a coalesced request leaves
+   * without a result is resent alone, as in server/api/services/submit.ts.
+   */
   #request(gateway: Gateway, connection: Connection, all: Sent[], balances: boolean): void {
     const count = all.length;
     const isBundle = this.#options.bundleSlots !== null && count > 1;
@@ -317,7 +346,10 @@ export class Stream {
     for (const sent of isBundle ? all : all.slice(0, 1)) sent.handle = handle;
   }
 
-  /** Imports come in requests of their own, for the ledger refuses them beside other transfers. */
+  /**
+   * Splits a batch into imports and other transfers, because the ledger refuses a request that
+   * mixes them.
+   */
   #byPast(batch: readonly Sent[]): Sent[][] {
     const { requests } = this.#options;
     const isPast = ({ row }: Sent) => requests.origin(row) < requests.firstOfNow;
@@ -325,7 +357,7 @@ export class Stream {
     return both.filter(({ length }) => length > 0);
   }
 
-  // --- answers ---
+  // --- responses ---
 
   #answered(
     connection: Connection,
@@ -366,7 +398,9 @@ export class Stream {
     this.#options.settle(sent.row, outcome, delayUs);
   }
 
-  /** The error names the message that the server could not take. */
+  /**
+   * Handles an error that the server returned for the message `sent`, which also ends the stream.
+   */
   #ended(sent: Sent, error: EvenkeelError): void {
     if (FINAL_ERRORS.has(error.code)) {
       this.#take(sent, this.#mayBeDone.has(sent.row) ? Outcome.failed : Outcome.undone, 0);
@@ -385,9 +419,9 @@ export class Stream {
   }
 
   /**
-   * Requests whose retry window is over are given up, oldest first. One that is on the stream keeps
-   * its place for its answer; the others are not sent after all, nor are those that could have no
-   * answer in time.
+   * Gives up the requests whose retry window has passed, oldest first. One that was sent stays in
+   * flight until its response arrives. A queued one is dropped, also earlier if no response could
+   * arrive in time.
    */
   #expire(): void {
     const { requests, retryWindowMs } = this.#options;
@@ -408,7 +442,10 @@ export class Stream {
   }
 }
 
-/** A server that lives may have been silent for longer than a second, as often of late. */
+/**
+ * Whether a server that has been silent for `silentUs` counts as dead. The timeout is 1 s, extended
+ * if the server has often paused recently.
+ */
 export function isDead(
   pauses: PauseHistory<ServerId>,
   server: ServerId,

@@ -1,21 +1,25 @@
 import { Outcome } from './request-log.ts';
 import { type NewRequest, RequestKind, type Requests } from './requests.ts';
 
-/** A promotion tells programs this much. */
+/** What a disaster promotion tells client programs about the writes that may be lost. */
 export interface Promised {
-  /** All that the former cluster answered with an earlier timestamp is kept, in ns. */
+  /**
+   * Timestamp in ns. Every write that the predecessor cluster acknowledged with an earlier
+   * timestamp is kept, and later ones must be resent.
+   */
   readonly resendFrom: bigint;
-  /** All that it answered is kept. */
+  /** Whether every write that the predecessor cluster acknowledged is kept. */
   readonly isLossless: boolean;
 }
 
 /**
- * Knows which answers of a former cluster still count after a promotion. The checks take a request
- * whose answer does not count for one without an answer: it may have been done or not.
+ * Decides which responses of the predecessor cluster still count after a disaster promotion. The
+ * checks treat a request whose response does not count as unanswered: it may have been applied or
+ * not.
  */
 export class Succession {
   readonly promised: Promised;
-  /** The former cluster answered these rows. */
+  /** Indexes of the requests that the predecessor cluster answered. */
   readonly formerRows = new Set<number>();
   readonly #requests: Requests;
 
@@ -24,7 +28,10 @@ export class Succession {
     this.promised = promised;
   }
 
-  /** Call this when a client turns to the successor. It gives the rows that were answered until then. */
+  /**
+   * Call it when a client switches to the promoted server. Records and returns the indexes of the
+   * client's requests that were answered until then.
+   */
   leave(client: number): number[] {
     const requests = this.#requests;
     const rows = Array.from({ length: requests.count }, (_, row) => row).filter((row) => {
@@ -37,18 +44,24 @@ export class Succession {
     return rows;
   }
 
-  /** True if the answer to the transfer or chain that begins at this event of a request counts. */
+  /**
+   * Whether the response still counts for the transfer or chain that starts at index `first` of the
+   * request `row`.
+   */
   counts(row: number, first: number): boolean {
     if (this.promised.isLossless || !this.formerRows.has(row)) return true;
     return this.#isEarlier(row, this.#requests.timestampsOf(row)[first]!);
   }
 
-  /** True if the answers to all events of a request count. */
+  /** Whether the responses to all events of the request `row` still count. */
   countsWhole(row: number): boolean {
     return this.#requests.timestampsOf(row).every((_, event) => this.counts(row, event));
   }
 
-  /** Gives the repetition that a program must send of a row of the former cluster, or null. */
+  /**
+   * Returns the repeat that a client must send of a request that the predecessor cluster answered.
+   * Null if it is a read, or older than `resendFrom`.
+   */
   toSendAgain(row: number): NewRequest | null {
     const requests = this.#requests;
     const isRead = requests.transfers[row] === 0 && requests.kind[row] !== RequestKind.accounts;
@@ -69,7 +82,10 @@ export class Succession {
     };
   }
 
-  /** Imports bear timestamps of their own, and so does no answer that has none. */
+  /**
+   * Whether a response's timestamp is before `resendFrom`. Never true for an import, whose
+   * timestamp is historical, or for a response without a timestamp.
+   */
   #isEarlier(row: number, timestamp: bigint): boolean {
     const isImport = this.#requests.origin(row) < this.#requests.firstOfNow;
     return !isImport && timestamp > 0n && timestamp < this.promised.resendFrom;

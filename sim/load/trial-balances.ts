@@ -3,7 +3,7 @@ import type { RequestHandle } from '../../server/core/gateway/api.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { World } from '../world/world.ts';
 
-/** Another server is asked when there is no answer for so long. */
+/** Time without a response after which the next server is tried. */
 const PATIENCE_US = 2_000_000;
 
 interface Asked {
@@ -13,15 +13,15 @@ interface Asked {
 }
 
 /**
- * An auditor takes a trial balance every so often beside the clients, of one server after the
- * other, whatever goes on.
+ * A simulated auditor that requests a trial balance at a fixed interval throughout the run, from
+ * each server in rotation, and records those that don't balance.
  */
 export class TrialBalances {
-  /** Each text names a sum that did not add up. */
+  /** A description of each sum that did not balance. */
   readonly wrong: string[] = [];
-  /** Taken are also those balances that rightly could not be had yet. */
+  /** Number of trial balances received so far. */
   taken = 0;
-  /** The last balance was taken after the load had ended. */
+  /** Whether the final trial balance, requested after stop(), has been received. */
   ended = false;
   readonly #world: World;
   readonly #everyUs: number;
@@ -35,7 +35,7 @@ export class TrialBalances {
     this.#wait();
   }
 
-  /** The load has ended, and one more balance is taken. */
+  /** Call it when the load has ended. One more trial balance is then taken. */
   stop(): void {
     this.#drop();
     this.#isLast = true;
@@ -71,7 +71,10 @@ export class TrialBalances {
     });
   }
 
-  /** After an error the next server is asked. */
+  /**
+   * Records a trial balance. Null means an error, after which the next interval tries the next
+   * server.
+   */
   #answered(balance: TrialBalance | null): void {
     this.#asked = null;
     if (balance === null) return;

@@ -3,13 +3,18 @@ import { type Accounts, CODE, LEDGER } from './accounts.ts';
 import { putPast } from './past.ts';
 import { ALL, type NewEvent, NONE, RequestKind, type Requests } from './requests.ts';
 
-/** Simulated wall clocks start at 2026-01-01T00:00:00Z, ms. */
+/** Start of the simulated wall clocks, 2026-01-01T00:00:00Z, in Unix ms. */
 const WALL_START_MS = 1_767_225_600_000;
 const SLAB_RECORDS = 1_024;
-/** A member's number in its chain has four bits of the id. */
+/**
+ * Maximum length of the chains that the ordinary load draws. An id has 4 bits for a transfer's
+ * index in its chain.
+ */
 export const CHAIN_MAX = 3;
 
-/** A chain's flags are those of its payment; its other members are plain. */
+/**
+ * Transfer flags by `RequestKind`. In a chain they apply only to the main transfer (the payment).
+ */
 const FLAGS: Readonly<Record<number, number>> = {
   [RequestKind.pending]: TransferFlag.pending,
   [RequestKind.bothPhases]: TransferFlag.pending,
@@ -24,8 +29,9 @@ const FLAGS: Readonly<Record<number, number>> = {
 };
 
 /**
- * Every try of a request sends the same records. Ids are as client/id.ts makes them, but their
- * lowest 32 bits name the row, so that whoever sees an id knows its request.
+ * Encodes the load's requests as packed transfer records, the same ones for every attempt. Ids have
+ * the form that client/id.ts generates, but their lowest 32 bits are the request index + 1, so that
+ * any id can be traced to its request.
  */
 export class Wire {
   readonly #requests: Requests;
@@ -37,7 +43,10 @@ export class Wire {
   #used = 0;
   readonly #own = new Uint32Array(4);
 
-  /** The load started at the simulated time `startMs`. `hasTimeless`: one id in four has no time. */
+  /**
+   * `startMs` is the simulated time at which the load started. With `hasTimeless`, 1 id in 4 has no
+   * time in its high bits.
+   */
   constructor(
     requests: Requests,
     accounts: Accounts,
@@ -52,7 +61,9 @@ export class Wire {
     this.#seed = seed;
   }
 
-  /** An id has four words. Members of a chain count from 0. */
+  /**
+   * Writes the id of transfer `member` (from 0) of the request `row` to `words[at]`, as 4 words.
+   */
   putId(row: number, words: Uint32Array, at: number, member = 0): void {
     const other = this.#requests.asked.get(row)?.events?.[member]?.idOf;
     if (other !== undefined) {
@@ -72,14 +83,17 @@ export class Wire {
     return WALL_START_MS + this.#startMs + Math.floor(this.#requests.dueMs[row]!);
   }
 
-  /** Gives the ids of all transfers of a request. */
+  /** Returns the ids of all transfers of a request, 4 words each. */
   ids(row: number): Uint32Array {
     const ids = new Uint32Array(this.#requests.transfers[row]! * 4);
     for (let at = 0; at < ids.length; at += 4) this.putId(row, ids, at, at / 4);
     return ids;
   }
 
-  /** An id belongs to the row that first sent it, or to NONE. */
+  /**
+   * Returns the index of the request that first sent the id at `words[at]`, or NO_ROW if the load
+   * did not generate it.
+   */
   rowOf(words: Uint32Array, at: number): number {
     const row = words[at]! - 1;
     if (row < 0 || row >= this.#requests.count) return NONE;
@@ -89,7 +103,10 @@ export class Wire {
     return row;
   }
 
-  /** Nobody writes to these records again. */
+  /**
+   * Returns the packed records of a request's transfers, as they are sent. The memory is never
+   * reused, so the caller may keep it.
+   */
   records(row: number): Uint32Array {
     const count = this.#requests.transfers[row]!;
     if (this.#used + count > SLAB_RECORDS) {
@@ -109,7 +126,10 @@ export class Wire {
     return this.#slab.subarray(at, at + count * RECORD_WORDS);
   }
 
-  /** The user data tells two transfers with one id apart. */
+  /**
+   * Writes the record of an explicitly listed transfer. Its user data is unique, to distinguish two
+   * transfers with one id.
+   */
   #putEvent(row: number, member: number, event: NewEvent, at: number): void {
     const words = this.#slab;
     const { amount, ends } = event;
@@ -129,8 +149,8 @@ export class Wire {
   }
 
   /**
-   * A post or void may leave out what it has from its pending transfer: the accounts, and the
-   * amount if it is all that was reserved.
+   * Clears the fields that a post or void may inherit from its pending transfer: the accounts, and
+   * the amount if it is the whole reserved amount.
    */
   #leaveOut(row: number, at: number): void {
     const { amount, kind, of } = this.#requests;
@@ -142,8 +162,8 @@ export class Wire {
   }
 
   /**
-   * The record is as it is booked, with its accounts, though it may be sent without. The words were
-   * zero before.
+   * Writes the record of transfer `member` of the request `row` to `words[at]`, which must be
+   * zeroed. It includes the accounts even for a post or void that is sent without them.
    */
   put(row: number, words: Uint32Array, at: number, member = 0): void {
     const requests = this.#requests;
@@ -169,9 +189,10 @@ export class Wire {
   }
 
   /**
-   * A chain has its payment, a fee of 1 from the debit account, and one from the credit account.
-   * Every other chain that ends a pending transfer has them the other way round, so that it begins
-   * in another unit and may meet one that comes from there.
+   * Returns the index of a chain's main transfer (the payment). A chain is the payment, a fee of 1
+   * from its debit account, and possibly a fee from its credit account. Every second chain that
+   * resolves a pending transfer is reversed, so that it starts in another unit and may meet a chain
+   * going the other way.
    */
   paymentOf(row: number): number {
     const origin = this.#requests.origin(row);
@@ -179,7 +200,10 @@ export class Wire {
     return isReversed ? this.#requests.transfers[origin]! - 1 : 0;
   }
 
-  /** The member posts what its own chain has reserved. */
+  /**
+   * Whether transfer `member` of the request posts the pending transfer at the start of its own
+   * chain.
+   */
   postsOwn(row: number, member: number): boolean {
     const isLast = member > 0 && member === this.#requests.transfers[row]! - 1;
     return isLast && this.#requests.kind[row] === RequestKind.bothPhases;
@@ -193,8 +217,9 @@ export class Wire {
   }
 
   /**
-   * Fees go to an account of the payer's unit. Where the payment goes to another unit, they go to
-   * the unit after that.
+   * Returns the number of the credit account of transfer `member` of a request. A chain's fees go
+   * to an account in the payment's unit, or, if the payment crosses units, in the unit after its
+   * credit account's.
    */
   creditOf(row: number, member: number): number {
     const event = this.#requests.asked.get(row)?.events?.[member];

@@ -5,14 +5,17 @@ import type { BooksTables } from '../books/tables.ts';
 
 const ROWS = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM transfer_row`;
 
-/** A replica's file was like this when it was last seen. */
+/** State of a replica's SQLite file when it was last inspected. `index` is its last log index. */
 interface Seen {
   readonly index: number;
-  /** Gives the number of entries of each sorted run. */
+  /** Number of entries in each sorted run of the LSM indexes, by run number. */
   readonly runs: ReadonlyMap<number, number>;
 }
 
-/** Counts what the storage engine has done in a run. A swarm says nothing about what stays at 0. */
+/**
+ * Coverage counters of the storage engine in one run, such as LSM compactions and lost commits. A
+ * path whose counter stays 0 was not tested.
+ */
 export class BooksPaths {
   readonly coverage = {
     'sorted run written': 0,
@@ -44,7 +47,7 @@ export class BooksPaths {
     coverage['sorted run merged'] += gone.size;
   }
 
-  /** `archive` does some steps of archiving. */
+  /** Calls `archive`, which runs some steps of archiving, and counts the rows that it deletes. */
   archiving(tables: BooksTables, archive: () => void): void {
     const rows = prepared(tables.database, ROWS).pluck();
     const before = rows.get() as number;

@@ -8,13 +8,18 @@ import type { Cluster } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 
 const START_MS_MAX = 60_000;
-/** Conditions are looked at only so often, since they cost more than most events. */
+/**
+ * Simulated time between two polls of a condition. A poll costs more than most simulation events.
+ */
 const LOOK_MS = 10;
 
-/** Runs a world that was started until each unit is where it belongs, and is led from there. */
+/**
+ * Runs a newly started cluster until every unit has its replicas on the assigned servers, and is
+ * led by its preferred one. First sets the two-city commit rule and the arbiter, if they are given.
+ */
 export function goHome(world: World, survives?: 'city', arbiter?: true): void {
   const { copies = Number.POSITIVE_INFINITY, servers, zones } = world.topology;
-  // With fewer than three zones the units stay on all servers.
+  // With fewer than 3 zones, the units stay on all servers.
   if (copies < servers.length && zones.length >= 3)
     until(world, 'all units spread', () => world.topology.layout !== undefined);
   if (survives !== undefined) {
@@ -23,7 +28,7 @@ export function goHome(world: World, survives?: 'city', arbiter?: true): void {
       { isWanted: () => true, taken: () => {} },
     );
     until(world, 'the commit rule taken', () => world.topology.layout?.survives === survives);
-    // The registry begins the moves that the rule asks for at its next step.
+    // The registry starts the replica moves that the rule needs at its next step.
     world.scheduler.run(world.scheduler.nowUs + 2 * MEMBERS_STEP_MS * 1_000);
     world.followRegistry();
   }
@@ -33,7 +38,10 @@ export function goHome(world: World, survives?: 'city', arbiter?: true): void {
   until(world, 'all leaders home', () => isPlaced() && leadersAreHome(world));
 }
 
-/** Takes units that are on all servers to where a running cluster has them. */
+/**
+ * Gives a new cluster, whose units are on all servers, the replica placements of `layout`, to
+ * mirror a real cluster. Returns once the moves are ordered.
+ */
 export function layOut(world: World, layout: NonNullable<Cluster['layout']>, copies: number): void {
   goHome(world);
   const before = world.topology.servers.map(({ id }) => id);
@@ -46,7 +54,10 @@ export function layOut(world: World, layout: NonNullable<Cluster['layout']>, cop
   });
 }
 
-/** Spreads the units of a world that has gone home so that no server holds them all. */
+/**
+ * Rebalances a settled cluster so that no server is a full replica (holds all units), and waits
+ * until the moves are done.
+ */
 export function dropFullReplica(world: World): void {
   const orders = new Orders(world, 'dropping');
   const give = (order: Order): void => {

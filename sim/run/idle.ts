@@ -5,24 +5,24 @@ import type { RunningLoad } from '../load/load.ts';
 import { type Host, WALL_START_NS } from '../world/host.ts';
 import type { World } from '../world/world.ts';
 
-/** Machines go on as usual for so long before the next thing happens. */
+/** Time before the next scheduled activity that is simulated normally and not skipped. */
 const MARGIN_US = 100_000;
 /**
- * Heartbeats leave moments in which nothing is on its way. They are looked for in steps of so many
- * us.
+ * Step by which the simulation advances while it looks for a moment between heartbeats with no
+ * message in flight.
  */
 const LOOK_US = 1_000;
 const LOOKS_MAX = 100;
 
 /**
- * Skips the time in which nothing but heartbeats would happen. Only wall clocks see it, all in the
- * same moment.
+ * Fast-forwards over time in which only heartbeats would happen, at most to `endUs`. Only the wall
+ * clocks see the jump, all at the same moment. Does nothing unless the cluster is idle.
  */
 export function skipIdle(world: World, load: RunningLoad, endUs: number): void {
   const { scheduler, network } = world;
   for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
     if (!isIdle(world, load)) return;
-    // A clock reading that is on its way would be told too late.
+    // Skip only with nothing in flight: a clock reading in a message would arrive stale.
     if (network.underWay === 0 && !world.hosts.some(({ isAtWork }) => isAtWork)) {
       scheduler.skipIdle(MARGIN_US, Math.min(endUs, nextDeadlineUs(world)));
       return;
@@ -32,8 +32,8 @@ export function skipIdle(world: World, load: RunningLoad, endUs: number): void {
 }
 
 /**
- * A world is idle when nothing is asked, written or on its way between units, and each unit is led
- * by who should lead it, as far as that can be.
+ * Whether no request, write or cross-unit transfer is in progress, and each unit is led by its
+ * preferred server (by any, if a server is down).
  */
 function isIdle(world: World, load: RunningLoad): boolean {
   if (!load.idle) return false;
@@ -70,7 +70,7 @@ function isQuiet({ isIdle, isPaused, server }: Host): boolean {
   );
 }
 
-/** The first pending transfer expires at this simulated time. */
+/** Returns the simulated time at which the next pending transfer expires, or Infinity. */
 function nextDeadlineUs(world: World): number {
   let nextUs = Number.POSITIVE_INFINITY;
   for (const { server } of world.hosts) {

@@ -2,7 +2,8 @@ export const OLDER_REFUSED = 'older release refused';
 export const ENDED_OVER_UNITS = 'pending ended over units';
 
 /**
- * Servers seldom take these paths. A swarm that never reaches one of them says nothing about it.
+ * Names of the rarely taken code paths that each run counts for coverage. A path that no seed
+ * reaches is untested.
  */
 export const RARE_PATHS = [
   'process ended',
@@ -25,7 +26,7 @@ export const RARE_PATHS = [
 ] as const;
 export type RarePath = (typeof RARE_PATHS)[number];
 
-/** Servers say these words when they take a path. */
+/** For each rare path, the pattern of the log message that shows that a server took it. */
 const SAID: readonly [RarePath, RegExp][] = [
   ['disk stalled', /^unhealthy: disk stalled/],
   ['event loop stalled', /^unhealthy: event loop stalled/],

@@ -4,68 +4,83 @@ import type { RequestLog } from '../load/request-log.ts';
 import type { FaultSeen, Plan } from '../plan/plan.ts';
 
 /**
- * Metrics, verdict and report follow from this alone, of a simulated and of a live run. Times are
- * milliseconds from the start of the load.
+ * Everything observed in one run, simulated or with real processes. The metrics, the verdict and
+ * the report are derived from it alone. Times are in ms from the start of the load.
  */
 export interface RunRecord {
   readonly mode: 'simulated' | 'live';
   readonly plan: Plan;
-  /** Equal simulated runs have equal hashes. A live run has none. */
+  /**
+   * Hash of every event of a simulated run, equal for identical runs. Null for a run of real
+   * processes.
+   */
   readonly runHash: string | null;
-  /** The load ends first, and the run once it is healed, settled and checked. */
+  /**
+   * When the load stopped. The run ends later, after the faults are healed and the cluster is
+   * settled and checked.
+   */
   readonly loadEndedMs: number;
   readonly endedMs: number;
   readonly servers: readonly { readonly id: ServerId; readonly zone: string }[];
   readonly requests: RequestLog;
   /**
-   * Changes ascend by time, for units from 1 on. Who leads at the start is there with a time of 0
-   * or less.
+   * Every change of leader of the units from 1 on, in order of time. The initial leaders are
+   * included with a time of 0 or less.
    */
   readonly leaders: readonly LeaderChange[];
   /**
-   * Servers that asked for votes show how others found out that a leader was gone. Only the first
-   * ones are kept.
+   * Each time that a server started to request votes, which shows when a leader's loss was
+   * detected. Only the first ones are kept.
    */
   readonly candidacies: readonly LeaderChange[];
   readonly faults: readonly FaultSeen[];
-  /** Only the first warnings and errors that servers have logged are kept. */
+  /** Warnings and errors that the servers logged. Only the first ones are kept. */
   readonly log: readonly LogLine[];
-  /** An empty list means that all is well. */
+  /** The violations that the checks found. Empty if there are none. */
   readonly findings: readonly Finding[];
-  /** A check that was never made stands here with 0, for it has proved nothing. */
+  /** Number of items that each check examined, by check name. A check with 0 has proved nothing. */
   readonly checksMade: Readonly<Record<string, number>>;
-  /** Each rare path stands here with the number of times that it was taken. */
+  /** How often each rare code path was taken, by name. */
   readonly coverage: Readonly<Record<string, number>>;
   readonly acknowledged: AcknowledgedProof;
   readonly money: readonly MoneyProof[];
-  /** Only a plan with a promotion or an arbiter has this. */
+  /** The cost of a disaster promotion. Present only if the plan has a promotion or an arbiter. */
   readonly cities?: CitiesSeen | undefined;
 }
 
-/** What a promotion has cost. All counts are 0 if there was none. */
+/**
+ * What a disaster promotion (one surviving server founds a new cluster) has cost. All counts are 0
+ * if there was none.
+ */
 export interface CitiesSeen {
-  /** The successor was started at this time. Null means never. */
+  /** When the promoted server started as the new cluster, or null if it never did. */
   readonly promotedMs: number | null;
-  /** The code of the error with which the promotion was refused. */
+  /** Error code with which the promotion was refused, or null. */
   readonly refusal: string | null;
-  /** The former cluster acknowledged so many transfers that the successor did not keep. */
+  /** Number of transfers that the predecessor cluster acknowledged and the promotion lost. */
   readonly lost: number;
-  /** The time from the answer to the first of these until the former cluster's last booking. */
+  /**
+   * Recovery point (RPO): the time from the first acknowledgement of a lost transfer to the
+   * predecessor cluster's last acknowledged booking.
+   */
   readonly rpoMs: number;
-  /** Programs sent so many requests again because of `resendFrom`. */
+  /** Number of requests that clients resent because the promotion might have lost them. */
   readonly sentAgain: number;
-  /** So many of the lost transfers were not booked when they were sent again. */
+  /** Number of lost transfers that were not booked when they were resent. */
   readonly refusedAgain: number;
-  /** The former cluster acknowledged lost transfers for so long after the successor's start. */
+  /**
+   * Duration of split brain: how long after the promoted server's start the predecessor cluster
+   * still acknowledged transfers that are lost.
+   */
   readonly twoBanksMs: number;
-  /** So many former servers still ran at the end. */
+  /** Number of servers of the predecessor cluster that were still running at the end. */
   readonly unfenced: number;
 }
 
 export interface LeaderChange {
   readonly atMs: number;
   readonly unit: number;
-  /** Server 0 means that nobody serves. */
+  /** The unit's new leader or candidate. 0 means that it has no leader. */
   readonly server: ServerId;
   readonly term: number;
 }

@@ -2,7 +2,10 @@ import type { ServerId } from '../../consensus/types.ts';
 import { RARE_PATHS, type RarePath, saidPaths } from './rare-paths.ts';
 import type { LeaderChange, LogLine } from './record.ts';
 
-/** A run that goes wrong may log without end, but the first lines tell why. */
+/**
+ * Maximum log lines kept per run. A broken run may log without end, but its first lines show the
+ * cause.
+ */
 const LINES_MAX = 2_000;
 const CANDIDACIES_MAX = 10_000;
 const LED = /^unit (\d+): (leading|no longer leading)$/;
@@ -14,13 +17,16 @@ interface Led {
 
 export interface RecordedRun {
   readonly units: number;
-  /** The recorded run has a clock of its own. */
+  /** Returns the current time on the run's own clock, simulated or real. */
   nowMs(): number;
-  /** The server has just said that it leads the unit. */
+  /** Returns the Raft term of a server that has just logged that it leads the unit. */
   termOf(server: ServerId, unit: number): number;
 }
 
-/** Writes down who leads, what servers say and which rare paths they take, as it happens. */
+/**
+ * Records a run's leader changes, candidacies, warnings and rare code paths as they happen, mostly
+ * from the servers' log messages.
+ */
 export class Recorder {
   readonly leaders: LeaderChange[] = [];
   readonly candidacies: LeaderChange[] = [];
@@ -29,7 +35,7 @@ export class Recorder {
   readonly #led: Led[] = [];
   readonly #run: RecordedRun;
   #successor: ServerId | null = null;
-  /** The load has not started while this is null. */
+  /** Time at which the load started, on the run's clock. Null until then. */
   #startMs: number | null = null;
 
   constructor(run: RecordedRun) {
@@ -37,7 +43,10 @@ export class Recorder {
     for (let unit = 1; unit <= run.units; unit += 1) this.#led[unit] = { server: 0, term: 0 };
   }
 
-  /** Times count from this call on. */
+  /**
+   * Marks the start of the load, from which all recorded times count, and records the initial
+   * leaders.
+   */
   start(): void {
     this.#startMs = this.#run.nowMs();
     this.#led.forEach(({ server, term }, unit) => {
@@ -49,6 +58,7 @@ export class Recorder {
     return Object.fromEntries(RARE_PATHS.map((path) => [path, this.#coverage.get(path) ?? 0]));
   }
 
+  /** Processes one log message of a server. */
   said(server: ServerId, level: string, text: string): void {
     const led = LED.exec(text);
     if (led !== null && (this.#successor ?? server) === server) {
@@ -65,7 +75,8 @@ export class Recorder {
   }
 
   /**
-   * A candidate asks several others, and again if nobody answers. Only its first question is kept.
+   * Records that a server requests votes. Repeated requests by the same candidate in the same term
+   * count once.
    */
   campaigns(unit: number, term: number, server: ServerId): void {
     const atMs = this.#nowMs();
@@ -75,7 +86,10 @@ export class Recorder {
     this.candidacies.push({ atMs, unit, server, term });
   }
 
-  /** From now on only the promoted server counts as a leader, and its terms are its own. */
+  /**
+   * Records a disaster promotion. From then on only the promoted server counts as a leader, and its
+   * terms are not compared with earlier ones.
+   */
   promoted(successor: ServerId): void {
     this.#successor = successor;
     this.#led.forEach(({ server }, unit) => {
@@ -84,7 +98,9 @@ export class Recorder {
     });
   }
 
-  /** Units that the server led have no leader now. */
+  /**
+   * Records that a server's process has ended, which leaves the units that it led without a leader.
+   */
   processEnded(server: ServerId): void {
     this.#count('process ended');
     this.#led.forEach((_, unit) => {
@@ -92,7 +108,10 @@ export class Recorder {
     });
   }
 
-  /** An older leader that is cut off may believe itself to lead on, so the later term counts. */
+  /**
+   * Records a new leader, unless a leader of the same or a later term is known: a partitioned old
+   * leader may still believe that it leads.
+   */
   #leads(unit: number, server: ServerId): void {
     const term = this.#run.termOf(server, unit);
     if (term <= this.#led[unit]!.term) return;
@@ -115,7 +134,7 @@ export class Recorder {
     if (this.#startMs !== null) this.#coverage.set(path, (this.#coverage.get(path) ?? 0) + 1);
   }
 
-  /** Null means that the load has not started. */
+  /** Returns the ms since the start of the load, or null before it. */
   #nowMs(): number | null {
     return this.#startMs === null ? null : this.#run.nowMs() - this.#startMs;
   }

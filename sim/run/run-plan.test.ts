@@ -33,7 +33,7 @@ describe('a run of a plan', () => {
     expect(checks.filter(({ pass }) => !pass)).toEqual([]);
   });
 
-  it('tells who led when, from the start of the load on', () => {
+  it('records who led when, from the start of the load on', () => {
     const lost = record.leaders.filter(({ server }) => server === 0);
     expect(record.leaders.filter(({ atMs }) => atMs === 0).map(({ unit }) => unit)).toEqual([1, 2]);
     expect(lost[0]?.atMs).toBeCloseTo(DURATION_MS / 3 + 1);
@@ -69,7 +69,7 @@ describe('a run of a plan', () => {
     expect(notMade).toEqual([]);
   });
 
-  it('lets its caller see how far it is, and leave it', () => {
+  it('reports its progress, and can be aborted', () => {
     const run = stepPlan(PLAN);
     const phases: string[] = [];
     for (let step = run.next(); step.done !== true; step = run.next()) {

@@ -36,22 +36,28 @@ import { booksSettings, ledgersOf, serverSettings } from './settings.ts';
 
 export interface RunProgress {
   readonly phase: 'starting' | 'under load' | 'settling' | 'checking';
-  /** The time counts from the start of the load. */
+  /** Simulated time since the start of the load. */
   readonly atMs: number;
   readonly requests: number;
 }
 
-/** The swarm's short runs take trial balances more often. */
+/**
+ * Interval between trial balances. It is shorter in the brief random runs of the swarm than in
+ * drills.
+ */
 const BALANCE_MS = { swarm: 200, drill: 5_000 } as const;
 const SLICE_MS = 1_000;
-/** Where idle time is skipped, the run looks for it so often. */
+/** Interval at which a run that skips idle time checks whether the cluster is idle. */
 const IDLE_SLICE_MS = 100;
 const IDLE_SLICES = 50;
 const CUT_OFF_POLL_MS = 100;
-/** A promotion that faults have held up must end so soon after them. */
+/** Time within which a disaster promotion that faults have delayed must finish after they end. */
 const PROMOTED_MS = 10_000;
 
-/** The plan alone decides all that happens and is seen. */
+/**
+ * Simulates a plan from start to end, runs all checks, and returns the record. It is deterministic:
+ * the plan alone decides everything.
+ */
 export function runPlan(plan: Plan): RunRecord {
   const run = stepPlan(plan);
   for (;;) {
@@ -61,8 +67,8 @@ export function runPlan(plan: Plan): RunRecord {
 }
 
 /**
- * Runs a plan like runPlan, and yields about every second of simulated time, so that its caller may
- * show how far it is, or leave it.
+ * Runs a plan like runPlan, but yields its progress about once per simulated second, so that the
+ * caller can display it or abort.
  */
 export function* stepPlan(plan: Plan): Generator<RunProgress, RunRecord> {
   yield { phase: 'starting', atMs: 0, requests: 0 };
@@ -97,10 +103,13 @@ class Run {
   readonly #recorder: Recorder;
   readonly #findings: Finding[] = [];
   readonly #checksMade: Record<string, number> = {};
-  /** The proof is null until it was checked. */
+  /** Result of looking up all acknowledged transfers. Null until that check has run. */
   #acknowledged: AcknowledgedProof | null = null;
 
-  /** Starts the world first, and load and faults once every unit is led where it belongs. */
+  /**
+   * Starts the cluster, waits until every unit is led by its preferred server, and then starts the
+   * load and schedules the faults.
+   */
   constructor(plan: Plan, folder: BooksFolder) {
     this.#plan = plan;
     const recorder = new Recorder({
@@ -115,7 +124,7 @@ class Run {
       units: plan.units,
       spareUnits: plan.spareUnits,
       ...places,
-      // A cluster that is founded with a number of replicas places its units by itself.
+      // A cluster that is founded with a replica count places its units by itself.
       ...(layout === undefined && copies !== undefined && { copies }),
       ...(typeof plan.topology !== 'string' && { farCity: rolesOf(plan).farCity }),
       ...ledgersOf(plan),
@@ -152,7 +161,10 @@ class Run {
     this.#pollCutOff();
   }
 
-  /** False means that a server broke, so that what comes after would tell nothing. */
+  /**
+   * Simulates the load phase, and then stops the load and heals the faults. Returns false if a
+   * server threw, after which the rest of the run would be meaningless.
+   */
   *underLoad(): Generator<RunProgress, boolean> {
     const plan = this.#plan;
     const { durationMs } = plan;
@@ -174,7 +186,9 @@ class Run {
     this.#world.scheduler.run(this.#load.startUs + toMs * 1_000);
   }
 
-  /** Simulates some busy time, and leaves out what is idle between. */
+  /**
+   * Simulates a few seconds of activity, at most until `endMs`, and skips the idle time in between.
+   */
   #runBusy(endMs: number): void {
     for (let slices = 0; slices < IDLE_SLICES && this.#nowMs < endMs; slices += 1) {
       skipIdle(this.#world, this.#load, this.#load.startUs + endMs * 1_000);
@@ -224,8 +238,9 @@ class Run {
   }
 
   /**
-   * The zone is lost last, for nobody brings it back, and only where nothing was found that may
-   * keep others from leading.
+   * In a random (swarm) run, kills a leader's zone and checks that the others take over. It comes
+   * last because the zone is never restored, and is skipped after any finding, which might itself
+   * prevent an election.
    */
   loseIdleLeader(): void {
     if (this.#plan.drill !== SWARM || this.#findings.length > 0) return;
@@ -283,7 +298,10 @@ class Run {
     return (this.#world.scheduler.nowUs - this.#load.startUs) / 1_000;
   }
 
-  /** Servers are asked as often as server/node asks itself, and the registry is looked at then too. */
+  /**
+   * Every 100 ms, lets each server check whether it is cut off from its peers, as server/node does,
+   * and updates the observers of the registry and of promotions.
+   */
   #pollCutOff(): void {
     this.#world.followRegistry();
     this.#watch.moves.decided(this.#world.topology);
@@ -293,8 +311,8 @@ class Run {
   }
 
   /**
-   * What a server throws is a finding like any other, since its assertions are part of what is
-   * rehearsed.
+   * Runs `step` with real clocks and randomness disabled, and returns whether it succeeded. An
+   * exception becomes a finding, because the servers' assertions are part of the test.
    */
   #simulate(step: () => void): boolean {
     try {
@@ -310,7 +328,11 @@ class Run {
   }
 }
 
-/** SQLite names no cause when a process has too many open files, and every replica has five. */
+/**
+ * Adds advice on `ulimit -n` to an error that too many open files may have caused, and returns
+ * other errors unchanged. SQLite does not name that cause, and each replica keeps about 5 files
+ * open.
+ */
 function withFilesHint(cause: unknown): unknown {
   const { code, message } = cause as NodeJS.ErrnoException;
   if (code !== 'SQLITE_CANTOPEN' && code !== 'EMFILE') return cause;

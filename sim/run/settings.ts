@@ -7,25 +7,35 @@ import { Random } from '../world/random.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
 import type { WorldOptions } from '../world/world.ts';
 
-/** Files are cleared of erased notes several times a run, and so under its faults. */
+/**
+ * Short intervals for purging erased transfer notes from the files, so that it happens several
+ * times per run and during faults.
+ */
 const ERASURE_TIMES = { roundMs: 400, waitMs: 60, stepMs: 10 };
 
-/** A replica that was away needs a snapshot, as it would after the weeks between two horizons. */
+/**
+ * Settings for a very short Raft log, so that a replica that was down needs a snapshot, as it would
+ * after the weeks between two archive horizons.
+ */
 const SHORT_LOG = { segmentBytes: 16 << 10, logKeepBytes: 4 << 10, tickMs: 10 };
 
-/** This share of the swarm's plans writes the books as production does. */
+/** Fraction of the swarm's random plans whose storage engine keeps its production sizes. */
 const USUAL_BOOKS_SHARE = 0.1;
 
-/** Drills have servers of usual sizes. A swarm draws small ones, so that rare paths are walked. */
+/**
+ * Returns the server options for a plan. Drills get realistic sizes. The swarm's random plans get
+ * tiny caches and logs, so that rare code paths are taken.
+ */
 export function serverSettings(plan: Plan): Partial<ServerOptions> {
-  // Servers that are to be upgraded have an older release before.
+  // Servers that the plan upgrades start on the older release.
   const isUpgraded = plan.faults.some(({ what }) => what.kind === 'upgrade');
   return { ...sizesOf(plan), release: isUpgraded ? OLDER_RELEASE : RELEASE };
 }
 
 /**
- * In a swarm power cuts take commits back. Most of its plans also write the books in portions so
- * small that merges and pruning take many steps, however few rows a unit gets.
+ * Returns the storage options for a plan. In the swarm's random plans a power cut loses unsynced
+ * commits. Most of them also get such small sizes that LSM compactions and pruning take many steps,
+ * however few rows a unit has.
  */
 export function booksSettings({
   drill,
@@ -79,21 +89,25 @@ function sizesOf(plan: Plan): Partial<ServerOptions> {
   };
 }
 
-/** Short runs must reach the limits of the hold, and several of the arbiter's records. */
+/**
+ * Draws small limits for plans with a disaster promotion or an arbiter. A short run must sometimes
+ * reach the limits on the write-backs that the far server holds back, and must produce several
+ * arbiter records.
+ */
 function citySettings(random: Random): Partial<ServerOptions> {
   const holdLimits = { bytes: random.pick([1, 16 << 10]), stallMs: random.pick([100, 400]) };
   const [aloneMs, steadyMs] = [random.pick([100, 300]), random.pick([100, 300])];
   return {
     ...(random.chance(0.25) && { holdLimits }),
     arbiterTimes: { aloneMs, steadyMs, readMs: 200 },
-    // Idle ticks are much of what a small run costs.
+    // Idle ticks are a large part of a small run's cost.
     tickMs: 10,
   };
 }
 
 /**
- * Sizes that only memory depends on are smaller than in production, since all servers of a run
- * share one process.
+ * Server sizes for drills. Those that affect only memory use are smaller than in production,
+ * because all simulated servers share one process.
  */
 const USUAL: Partial<ServerOptions> = {
   residentTransfersMax: 16_384,
