@@ -31,7 +31,7 @@ function linked(...accounts: AccountFields[]): AccountFields[] {
 }
 
 describe('a chain of new accounts in several units', () => {
-  it('creates all of them, a part of a spread one in each unit, and tells the time of each', () => {
+  it('creates all of them, a part of a spread one in each unit, and returns the timestamp of each', () => {
     const fees = spreadId(1);
     const ids = [...units.customers, fees];
     const chain = linked(
@@ -65,7 +65,7 @@ describe('a chain of new accounts in several units', () => {
   });
 });
 
-it('a chain of transfers over units may fill a request, and all its balances are told', () => {
+it('a chain of transfers over units may fill a request, and all its balances are returned', () => {
   const [first, debit] = units.customers as [bigint, bigint, bigint];
   const credit = units.accountIn(2, debit + 1n);
   units.create([account(first), account(debit), account(credit)]);

@@ -54,7 +54,7 @@ const gatewayOf = ({ world }: LinkedUnits) => world.host(GATEWAY).server!.gatewa
 const leaderOf = (units: LinkedUnits, unit: number) =>
   units.world.hosts.find(({ server }) => server === units.led(unit))!.id;
 
-it('bundles by pairs beside the previous release, and while much is unanswered', () => {
+it('coalesces by pairs of units alongside the previous release, and while much is unanswered', () => {
   expect(gatewayOf(new LinkedUnits(SEED, 2, OLDER_RELEASE)).bundlesByDebitUnit).toBe(false);
   const units = new LinkedUnits(SEED, 2);
   const gateway = gatewayOf(units);

@@ -8,7 +8,7 @@ const MS_US = 1_000;
 /** With one unit entries can be compared with transfers. */
 const UNITS = 1;
 
-/** Everything costs so many times as much. */
+/** Returns the cost model with every cost multiplied by `times`. */
 function dearer(times: number): Costs {
   const logic = Object.fromEntries(
     Object.entries(COSTS.logic).map(([name, us]) => [name, us * times]),

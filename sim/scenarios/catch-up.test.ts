@@ -5,9 +5,9 @@ import { ScenarioLoad } from '../testing/scenario-load.ts';
 import { Random } from '../world/random.ts';
 import { World } from '../world/world.ts';
 
-// A server was down until its peers' logs had gone on without it. It copies the books of their
-// leaders while the clients go on. Whoever dies meanwhile, all books are equal in the end and no
-// answered transfer is lost.
+// A server was down until its peers had compacted their logs past it. It fetches snapshots while
+// the clients continue. Whichever server dies meanwhile, all books end up equal and no acknowledged
+// transfer is lost.
 
 const SECOND_US = 1_000_000;
 /**
@@ -94,7 +94,7 @@ test('it comes back while clients go on, and has the same books', () => {
   expect(rehearsal.count(`${LATE} unit 2: books installed`)).toBe(1);
 });
 
-test('a newer offer that comes while books are installed changes nothing', () => {
+test('a newer snapshot offer that arrives during an install changes nothing', () => {
   const rehearsal = new Rehearsal(4);
   const { world } = rehearsal;
   rehearsal.book(200);

@@ -10,7 +10,7 @@ const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const SOON_MS = 200;
 
 describe('a chain over units', () => {
-  it('waits for no other that came with it and has further to go', () => {
+  it('does not wait for another chain that arrived with it and has further to go', () => {
     const units = new LinkedUnits(seed, 3);
     units.hold(3, true);
     const long = units.send(10, 1, 2, 3);
@@ -23,7 +23,7 @@ describe('a chain over units', () => {
     expect(long.statuses).toEqual([CREATED, CREATED]);
   });
 
-  it('that a transfer of one of its ids waits for is asked about now and then, not all the time', () => {
+  it('is polled now and then, not constantly, by a transfer that waits for one of its ids', () => {
     const units = new LinkedUnits(seed, 3);
     units.hold(3, true);
     const chain = units.send(10, 2, 3, 2);
@@ -39,7 +39,7 @@ describe('a chain over units', () => {
     expect(other.statuses).toEqual([TransferStatus.exists_with_different_debit_account_id]);
   });
 
-  it('does not give way for ever to another of the same ids that begins where it goes', () => {
+  it('does not yield for ever to a chain with the same ids that goes the opposite way', () => {
     const units = new LinkedUnits(seed, 2);
     const pairs = [10, 20, 30, 40].map((id) => [units.send(id, 1, 2, 1), units.send(id, 2, 1, 2)]);
     units.until(() => pairs.flat().every(({ statuses }) => statuses !== null));
@@ -68,7 +68,7 @@ describe('a chain over units', () => {
     }
   });
 
-  it('is answered at once though it was asked for again in the entry that completes it', () => {
+  it('is answered at once though it was requested again in the entry that completes it', () => {
     const units = new LinkedUnits(seed, 3);
     units.hold(3, true);
     const sent = units.send(10, 1, 2, 3);

@@ -17,7 +17,10 @@ interface Given {
   readonly neededEntries?: number;
 }
 
-/** The log still holds this index after a tick in each of the states. It has room for one entry. */
+/**
+ * Returns the first index that the log still has after a tick in each of the states. It is
+ * configured to keep one entry.
+ */
 function firstKept(...states: Given[]): number {
   let given: Given;
   const run = new LogRun(seededRandom(1), { segmentBytes: 1 << 20, cacheBytes: 0 });
@@ -56,17 +59,17 @@ function firstKept(...states: Given[]): number {
 }
 
 describe('compaction', () => {
-  it('lets all go but what is to be kept', () => {
+  it('drops everything except what must be kept', () => {
     expect(firstKept({})).toBe(ENTRIES);
   });
 
   it('C127 keeps what the books do not hold durably, though they hold it', () => {
     expect(firstKept({ durable: 9 })).toBe(10);
-    // A peer or a copy may set the bound, too.
+    // A peer or a snapshot may set the bound, too.
     expect(firstKept({ durable: 9, match: 17 })).toBe(10);
   });
 
-  it('keeps what a copy of the books goes on from', () => {
+  it('keeps the entries that follow a snapshot being sent', () => {
     expect(firstKept({ pinned: 17 })).toBe(18);
   });
 

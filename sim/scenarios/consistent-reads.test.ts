@@ -175,7 +175,7 @@ function keepBooking(units: ThreeUnits, steps: ((id: bigint) => Partial<Transfer
 }
 
 describe('consistent reads of busy accounts', () => {
-  it('give a constant total, which plain reads do not, and write nothing', () => {
+  it('give a constant total, which ordinary reads do not, and write nothing', () => {
     const units = skewedUnits();
     const { ids } = new BusyAccounts(units, 8, [1, 2]);
     const uneven = (consistent: boolean, ms: number) => {
@@ -363,7 +363,7 @@ describe('consistent reads of busy accounts', () => {
     });
   });
 
-  it('lead on to pages that leave out no row', () => {
+  it('continue with pages that skip no row', () => {
     const units = skewedUnits();
     const busy = new BusyAccounts(units, 12, [1, 2]);
     const listed: { query: AccountTransfersRequest; ids: bigint[] }[] = [];
@@ -502,7 +502,7 @@ describe('a consistent read', () => {
   it('does not end a server if a broken peer counts a post without its pending transfer', () => {
     const units = quietUnits();
     const [debit, credit] = units.customers as [bigint, bigint];
-    // A read of transfers leaves a mark in each unit's leader.
+    // A read of transfers is recorded by each unit's leader.
     const answers = vi.spyOn(ConsistentReads.prototype, 'answer');
     units.ask((to, done) => to.lookupTransfers(idWords(1n), 1, done, true));
     const call = answers.mock.calls.findIndex(([source]) =>
@@ -527,7 +527,7 @@ describe('a consistent read', () => {
   });
 });
 
-describe('a plain look-up', () => {
+describe('an ordinary lookup', () => {
   it('finds a transfer once the credit side shows it, and not before', () => {
     const units = quietUnits();
     leaveOpen(units, {});

@@ -23,11 +23,11 @@ function withoutRuns(message: SnapshotMessage): SnapshotMessage[] {
   return [sent === null ? message : { ...message, body: encodeState({ ...sent, form: 'rows' }) }];
 }
 
-describe('a copy of books', () => {
+describe('a snapshot transfer', () => {
   test.each([
     [1, 1_000_000],
     [2, 3_000],
-  ])('comes to its end whatever is lost or doubled on the way (seed %i)', (seed, partRows) => {
+  ])('completes whatever is lost or duplicated on the way (seed %i)', (seed, partRows) => {
     const random = new Random(seed, 'channel');
     const pair = new SnapshotPair({
       seed,
@@ -44,7 +44,7 @@ describe('a copy of books', () => {
     expect(pair.windowMax).toBeGreaterThan(1);
   });
 
-  test('with a damaged chunk is made again, and then it is sound', () => {
+  test('with a corrupt chunk is repeated, and is then intact', () => {
     let damaged = 0;
     const pair = new SnapshotPair({
       seed: 4,
@@ -63,7 +63,7 @@ describe('a copy of books', () => {
     pair.expectSame();
   });
 
-  test('is made anew if it has begun without indexes, and the next source sends none', () => {
+  test('restarts if it has begun without indexes, and the next source sends none', () => {
     let hasChanged = false;
     const pair = new SnapshotPair({
       seed: 3,
@@ -108,7 +108,7 @@ describe('a copy of books', () => {
     expect(pair.lines.join()).toMatch(/server 3 refuses|given up: copy_differs/);
   });
 
-  test('keeps to its limit, and tells its rate and the time left', () => {
+  test('keeps to its rate limit, and reports its rate and the time left', () => {
     const pair = new SnapshotPair({ seed: 15, bytesPerSecond: 200_000 });
     pair.book(...someWriteBatches(15));
     pair.run(8);
@@ -122,7 +122,7 @@ describe('a copy of books', () => {
     expect(pair.sentBytes.get(1)).toBeGreaterThan(allowed / 2);
   });
 
-  test('leaves the rows of a replica aside that lacks most of them', () => {
+  test('ignores the existing rows of a replica that is missing most of them', () => {
     const pair = new SnapshotPair({ seed: 16, partRows: 2_000 });
     const made = someWriteBatches(16);
     pair.book(...made);
@@ -132,7 +132,7 @@ describe('a copy of books', () => {
     expect(pair.lines.join('\n')).toContain('received the sorted runs');
   });
 
-  test('over own rows that are not those of the leader is made anew from nothing', () => {
+  test('restarts from empty books if the local rows are not those of the leader', () => {
     const pair = new SnapshotPair({ seed: 5, partRows: 25_000 });
     const made = someWriteBatches(5);
     pair.book(...made);
@@ -146,7 +146,7 @@ describe('a copy of books', () => {
     pair.expectSame();
   });
 
-  test('waits for that of another server, and asks for it now and then', () => {
+  test('waits for the transfer to another server, and retries now and then', () => {
     const pair = new SnapshotPair({ seed: 11 });
     pair.book(...someWriteBatches(11));
     pair.copyToRival();
@@ -161,7 +161,7 @@ describe('a copy of books', () => {
     pair.expectSame();
   });
 
-  test('breaks off at both ends when one falls silent, and at a leader that is none any more', () => {
+  test('is aborted at both ends when one falls silent, or when the leader steps down', () => {
     const pair = new SnapshotPair({
       seed: 6,
       disturb: (message) => (message.kind === SnapshotKind.chunk ? [] : [message]),
@@ -187,7 +187,7 @@ const BREAKS: readonly [what: string, happen: (pair: SnapshotPair) => void][] = 
   ['another leads', (pair) => pair.changeLeader()],
 ];
 
-describe('a copy that takes longer than a quarter of an hour', () => {
+describe('a snapshot transfer that takes longer than 15 minutes', () => {
   const begun = (seed: number, more: Partial<SnapshotPairOptions> = {}) => {
     // A part without indexes has four times the rows that are configured.
     const pair = new SnapshotPair({ seed, ...SLOW, partRows: SLOW.partRows / 4, ...more });
@@ -196,7 +196,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     return { pair, maker };
   };
 
-  test('comes to its end while its source books on', () => {
+  test('completes while its source keeps booking', () => {
     const { pair, maker } = begun(7);
     let bookedMs = 0;
     pair.run(3_600, () => {
@@ -210,7 +210,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     expect(pair.source.index() - pair.target.index()).toBeLessThan(20);
   });
 
-  test('comes to its end though as much is booked as comes in parts', () => {
+  test('completes though rows are booked as fast as they are sent', () => {
     const { pair, maker } = begun(12);
     let parts = 0;
     pair.run(7_200, () => {
@@ -222,7 +222,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     expect(pair.installs).toBe(1);
   });
 
-  test.each(BREAKS)('goes on where it broke off when %s', (_what, happen) => {
+  test.each(BREAKS)('resumes where it was interrupted when %s', (_what, happen) => {
     const { pair } = begun(8);
     let breaks = 0;
     pair.run(7_200, () => {
@@ -250,7 +250,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     expect(pair.sentTransfers).toBeLessThanOrEqual(SLOW.transfers + 1_000 + 2 * SLOW.partRows);
   };
 
-  test('goes on from its parts when another leads whose books lag', () => {
+  test('resumes from its received parts under a new leader whose books lag', () => {
     expectPartsKeptWhenLeaderLags(begun(10));
   });
 
@@ -270,7 +270,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
   test.each([
     ['under way', () => {}],
     ['that broke off', (pair: SnapshotPair) => pair.restartTarget()],
-  ])('makes room when the disk is full: one %s', (_what, happen) => {
+  ])('frees space when the disk is full: one %s', (_what, happen) => {
     const { pair } = begun(12);
     pair.run(300);
     expect(pair.target.hasBuild).toBe(true);
@@ -283,7 +283,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     pair.expectSame();
   });
 
-  test('is thrown away once a leader’s log goes on from that of its server', () => {
+  test('is discarded once the server can catch up from a leader’s log', () => {
     const { pair } = begun(9);
     pair.run(300);
     pair.restartTarget();

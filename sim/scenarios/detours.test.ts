@@ -27,7 +27,7 @@ function answeredAfterMs(cuts: readonly [number, number][], ...units: readonly n
   return tookMs;
 }
 
-describe('while the line between the leaders of two units is cut', () => {
+describe('while the link between the leaders of two units is cut', () => {
   it.each<[string, [number, number][]]>([
     [
       'both ways',

@@ -29,7 +29,7 @@ function create(host: Host, id: number): { outcome: string } {
 }
 
 describe('a server whose disk is full', () => {
-  it('gives away what it leads, goes on voting and taking entries, and takes it back once it has room', () => {
+  it('hands over its units, keeps voting and accepting entries, and takes them back once it has free space', () => {
     const run = ledWorld(1, UNITS);
     const { world, load, lines, leads, until, runMs } = run;
     load.start(200);
@@ -53,7 +53,7 @@ describe('a server whose disk is full', () => {
     expect(load.wrong).toEqual([]);
   });
 
-  it('takes no entries with less than half of the reserve, so that it never runs out', () => {
+  it('accepts no entries with less than half of the reserve, so that it never runs out', () => {
     const run = ledWorld(2, UNITS);
     const { world, load, leads, until, runMs } = run;
     leave(world.host(3), SPENT_BYTES);

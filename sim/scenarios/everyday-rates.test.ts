@@ -43,7 +43,7 @@ it('an idle far server seldom asks its leaders, and knows that it lacks nothing'
   expect(raft().filter(({ type }) => type === 'read').length).toBeLessThanOrEqual(5);
 });
 
-it('a far server that hears heartbeats but gets no entries says how much is at stake', () => {
+it('a far server that gets heartbeats but no entries reports how much a promotion would lose', () => {
   const { world, load, runMs, lossMs } = watched(3);
   const send = world.network.send.bind(world.network);
   world.network.send = (from, to, lane, frame) => {

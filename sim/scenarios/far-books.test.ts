@@ -35,7 +35,7 @@ function bank(seed: number) {
   return { world, running, far, runMs, survivor };
 }
 
-it('the far server keeps its books back for as long as one leader is not heard, and says how much is at stake', () => {
+it('the far server holds back its write-backs while one leader is silent, and reports how much a promotion would lose', () => {
   const { world, far, runMs, survivor } = bank(3);
   expect(world.host(1).server!.promotability).toEqual({ state: 'near' });
   expect(far.server!.promotability).toMatchObject({ state: 'promotable' });

@@ -4,7 +4,7 @@ import { LoneServer } from '../testing/lone-server.ts';
 
 const LEADER = 2;
 
-it('what waits for a sync leaves with it, though it needs none itself and no other sync follows', () => {
+it('a message that waits for a sync is sent when that completes, though it needs none itself and no other sync follows', () => {
   const server = new LoneServer();
   const append = (prevIndex: number, entries: readonly Entry[]) =>
     server.receive({
@@ -32,7 +32,7 @@ function ask(server: LoneServer, from: number, term = 1): void {
 const votesOf = (server: LoneServer) =>
   server.said('voteReply').map(({ to, granted }) => [to, granted]);
 
-it('a vote leaves only once it is synced, and holds after a power cut', () => {
+it('a vote is sent only once it is synced, and survives a power cut', () => {
   const server = new LoneServer();
   ask(server, 2);
   expect(votesOf(server)).toEqual([]);

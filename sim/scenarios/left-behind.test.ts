@@ -20,7 +20,10 @@ function neighbourOf(server: ServerId): ServerId {
   return server % 2 === 1 ? server + 1 : server - 1;
 }
 
-/** One unit has a copy in each zone, and each zone has a second server. */
+/**
+ * Returns a cluster whose one unit has a replica in each zone, and in which each zone has a second
+ * server.
+ */
 function placedUnit() {
   const watch = new Watch();
   const servers = [...TOPOLOGIES['2-2-1'], { id: OTHER_REMOTE, zone: 'sh1' }];
@@ -74,7 +77,7 @@ it('a leader that has not heard of a move does not take it back', () => {
   expect(members.check({ world, watch }).findings).toEqual([]);
 });
 
-it('a server whose copy was let go finds the next leader when the last one that it knew falls silent', () => {
+it('a server whose replica was removed finds the next leader when the last one that it knew falls silent', () => {
   const { rooms, world, move, raftOf } = placedUnit();
   const leader = rooms.waitForLeader(1);
   // A keeper would follow on without a vote.

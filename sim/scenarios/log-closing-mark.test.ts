@@ -22,12 +22,12 @@ function findsCorruptFirstFlush(run: LogRun): boolean {
   return Log.open(run.disk, IDENTITY, OPTIONS).rot !== null;
 }
 
-it('leaves the closing mark to a flush that is announced', () => {
+it('leaves the closing durability marker to an announced flush', () => {
   const run = announced();
   const write = vi.spyOn(run.disk, 'write');
   run.drain();
   const before = write.mock.calls.length;
-  // The flush has written its own mark, and no other one.
+  // The flush has written its own durability marker, and no other one.
   expect(write.mock.calls.filter(([, at]) => MARK_OFFSETS.some((of) => of === at))).toHaveLength(1);
   run.log.withdrawFlush();
   expect(write).toHaveBeenCalledTimes(before + 1);
@@ -45,7 +45,7 @@ it('keeps what was flushed if the power goes before the announced flush', () => 
 it.each<[string, (run: LogRun) => void]>([
   ['comes', (run) => run.flush()],
   ['is withdrawn', (run) => run.log.withdrawFlush()],
-])('tells rot from a torn tail once the announced flush %s', (_, end) => {
+])('distinguishes corruption from a torn tail once the announced flush %s', (_, end) => {
   const run = announced();
   run.drain();
   end(run);

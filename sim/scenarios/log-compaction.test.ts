@@ -40,7 +40,7 @@ describe('the log that is compacted', () => {
     expect(segments(run)[0]).toBe('log-00000015.seg');
   });
 
-  it('removes nothing before what made it dead is durable', () => {
+  it('removes nothing before the record that made it obsolete is durable', () => {
     const run = new LogRun(seededRandom(1), OPTIONS);
     for (let index = 1; index <= 30; index++) run.write({ unit: BUSY, entry: entry(index, 700) });
     run.write({ unit: BUSY, hard: { term: 1, vote: 0, commit: 30 } });
@@ -57,7 +57,7 @@ describe('the log that is compacted', () => {
     expect(segments(run)).toHaveLength(1);
   });
 
-  it('is tidied once crashes have left it in many small pieces, however little there is in all', () => {
+  it('is tidied once crashes have left it in many small segments, however small it is in total', () => {
     const crowdedAt = (bytes: number) => {
       const pieces = new Segments();
       for (let number = 1; number <= 1_000; number++) {
@@ -130,7 +130,7 @@ describe('the log that is compacted', () => {
   it.each([
     ['lie side by side', 1_000, 1_000, 384],
     ['are scattered', 120, 2, 32],
-  ])('copies small entries that %s in short steps, as they lie', (_, count, perFlush, most) => {
+  ])('copies small entries that %s in short steps, as they are stored', (_, count, perFlush, most) => {
     const run = new LogRun(seededRandom(1), { segmentBytes: 8 << 20, cacheBytes: 0 });
     const [units, busy] = [[5, 6], run.log.unit(BUSY)];
     const pad = (bytes: number) => {
@@ -160,7 +160,7 @@ describe('the log that is compacted', () => {
     expect(dump(run.log)).toBe(run.model.dump());
   });
 
-  it('copies entries as they lie also where earlier copies lie between newer entries', () => {
+  it('copies entries as they are stored, also where earlier copies are between newer entries', () => {
     const run = new LogRun(seededRandom(1), { segmentBytes: 1 << 16, cacheBytes: 0 });
     const read = vi.spyOn(run.disk, 'read');
     for (let index = 1; index <= 200; index++) {

@@ -78,7 +78,7 @@ describe('the log over a crashing disk', () => {
 });
 
 /**
- * Each stop has the same appends and flushes, and comes after so many completed disk operations.
+ * Runs a fixed sequence of appends and flushes, and stops after `stop` completed disk operations.
  */
 function scriptedRun(seed: number, stop: number): { run: LogRun; steps: number } {
   const script = seededRandom(77);

@@ -36,7 +36,7 @@ function written() {
   return { disk, log };
 }
 
-it('knows how far a deleted copy went, and its vote, wherever the power is cut', () => {
+it('knows how far a deleted replica went, and its vote, wherever the power is cut', () => {
   const { disk, log } = written();
   const random = seededRandom(seed);
   const seen = new Set<string>();
@@ -57,7 +57,8 @@ it('knows how far a deleted copy went, and its vote, wherever the power is cut',
       log.noteReturn(UNIT);
       log.append(UNIT, entries(3));
     },
-    // A copy that goes again before it was level has still promised as much as the first one.
+    // A replica that is deleted again before it has caught up has still promised as much as the
+    // first one.
     () => log.noteDeletion(UNIT),
     () => log.empty(UNIT),
   ];
@@ -70,6 +71,6 @@ it('knows how far a deleted copy went, and its vote, wherever the power is cut',
   expect([unit.firstIndex(), unit.lastIndex(), unit.startMembership()]).toEqual([1, 0, null]);
 });
 
-it('drops no entries of a unit before it has noted how far they went', () => {
+it('drops no entries of a unit before it has recorded how far they went', () => {
   expect(() => written().log.empty(UNIT)).toThrow('would forget how far its log went');
 });

@@ -27,8 +27,8 @@ const CUTS: CutOptions = {
 };
 
 /**
- * `strike` is called when the disk is about to do so many steps. The run ends early if the log
- * fails.
+ * Runs the log, and calls `strike` before disk step number `strikeAt`. The run ends early if the
+ * log fails.
  */
 function live(strikeAt: number, strike: (run: LogRun) => void): LogRun {
   const run = new LogRun(seededRandom(1), SHORT_LOG);
@@ -63,7 +63,7 @@ describe('the log over a disk that fails', () => {
     { what: 'a write', kind: 'write', fail: (disk: SimDisk) => disk.failWrites(1) },
     { what: 'a part of a write', kind: 'write', fail: (disk: SimDisk) => disk.failWrites(1, 700) },
   ] as const)(
-    'says so at $what, does nothing more, and recovers what it had said is durable',
+    'reports it at $what, does nothing more, and recovers what it had reported as durable',
     ({ kind, fail }) => {
       for (const step of some(stepsOf(kind))) {
         const run = live(step, ({ disk }) => fail(disk));
@@ -77,7 +77,7 @@ describe('the log over a disk that fails', () => {
     },
   );
 
-  it('takes no more when it is full, and recovers what it had said is durable', () => {
+  it('accepts no more when the disk is full, and recovers what it had reported as durable', () => {
     const whole = live(-1, () => {});
     const bytes = whole.disk.list().reduce((sum, name) => sum + whole.disk.size(name), 0);
     let failed = 0;
@@ -85,7 +85,7 @@ describe('the log over a disk that fails', () => {
       const run = live(0, ({ disk }) => {
         disk.capacityBytes = capacity;
       });
-      if (run.errors.length === 0) continue; // files that were removed have made room
+      if (run.errors.length === 0) continue; // removed files have freed space
       failed += 1;
       expect(run.errors[0]?.message).toContain('ENOSPC');
       expect([capacity, run.waiting]).toEqual([capacity, 0]);
@@ -94,7 +94,7 @@ describe('the log over a disk that fails', () => {
     expect(failed).toBeGreaterThan(3);
   });
 
-  it('waits while it stands still, and goes on after', () => {
+  it('waits while the disk stalls, and continues afterwards', () => {
     for (const step of some([...stepsOf('write'), ...stepsOf('sync')])) {
       const run = live(step, (at) => {
         const { durable } = at;
@@ -111,7 +111,7 @@ describe('the log over a disk that fails', () => {
 });
 
 describe('the log over a disk that loses or misplaces a write that it acknowledged', () => {
-  it('comes back whole, or notes the damage', () => {
+  it('recovers completely, or detects the corruption', () => {
     const found = { whole: 0, damaged: 0 };
     for (const step of stepsOf('write')) {
       const run = live(step, ({ disk }) => disk.loseNextWrite());
@@ -121,7 +121,7 @@ describe('the log over a disk that loses or misplaces a write that it acknowledg
     expect(found.damaged).toBeGreaterThan(1);
   });
 
-  it('comes back whole, or notes the damage, wherever the write went', () => {
+  it('recovers completely, or detects the corruption, wherever the write went', () => {
     const found = { whole: 0, damaged: 0, shorter: 0 };
     const targets = placesOf(live(-1, () => {}));
     const writes = stepsOf('write');
@@ -132,8 +132,8 @@ describe('the log over a disk that loses or misplaces a write that it acknowledg
         run.drain();
         const what = legalOutcome(run, run.disk);
         found[what] += 1;
-        // The last closing mark, on top of the flush that it closes, is gone with all that it
-        // vouches for.
+        // The last closing durability marker, written over its own flush, is lost with all that it
+        // covers.
         if (what === 'shorter') expect([step, offset]).toEqual([writes.at(-1), LAST_FLUSH]);
       }
     }
@@ -144,7 +144,7 @@ describe('the log over a disk that loses or misplaces a write that it acknowledg
 });
 
 describe('the log over a disk that says that it synced and did not', () => {
-  it('comes back to what was durable before, or to more, or notes the damage', () => {
+  it('recovers at least what was durable before, or detects the corruption', () => {
     const random = seededRandom(3);
     const found = { whole: 0, shorter: 0, damaged: 0 };
     for (const step of some(stepsOf('sync'))) {
@@ -165,7 +165,7 @@ describe('the log over a disk that says that it synced and did not', () => {
 });
 
 describe('the log over a disk with bad sectors', () => {
-  it('comes back whole, or notes the damage, whichever sector is unreadable', () => {
+  it('recovers completely, or detects the corruption, whichever sector is unreadable', () => {
     const found = { whole: 0, damaged: 0 };
     const run = live(-1, () => {});
     for (const { name, offset } of some(sectorsOf(run))) {
@@ -197,7 +197,7 @@ function legalOutcome(run: LogRun, disk: SimDisk): 'whole' | 'shorter' | 'damage
   }
   const found = dump(log);
   if (found === modelOf(run.written).dump()) return 'whole';
-  // A mark on top of the last flush is enough for less than what was durable.
+  // A durability marker written over the last flush can make the log recover less than was durable.
   const legal = legalStates(run, 0, run.written.length);
   expect(legal.has(found) ? 'legal' : found).toBe('legal');
   return 'shorter';
@@ -205,7 +205,7 @@ function legalOutcome(run: LogRun, disk: SimDisk): 'whole' | 'shorter' | 'damage
 
 /** The run has come to its end, and all of it was said to be durable. */
 function outcome(run: LogRun): 'whole' | 'damaged' {
-  run.drain(); // the closing mark, which nobody waits for, vouches for the last flush
+  run.drain(); // the closing durability marker, which nobody waits for, covers the last flush
   const what = legalOutcome(run, run.disk);
   if (what === 'shorter') throw new Error('shorter than what was acknowledged, and nobody told');
   return what;
@@ -220,7 +220,10 @@ function sectorsOf({ disk }: LogRun): { name: string; offset: number }[] {
   );
 }
 
-/** A write could end up at any of these headers, marks and records of each file. */
+/**
+ * Returns where a misdirected write could land: the headers, durability markers and records of each
+ * file.
+ */
 function placesOf(run: LogRun): { name: string; offset: number }[] {
   return run.disk
     .list()

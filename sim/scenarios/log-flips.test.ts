@@ -11,10 +11,13 @@ const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
 if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
 
 const OPTIONS = { segmentBytes: RECORDS_OFFSET + 2 * 4096, cacheBytes: 0 };
-/** The head of a header, a mark, a record or the votes takes less than this. */
+/**
+ * Upper bound on the size of the leading fields of a header, a durability marker, a record or the
+ * votes.
+ */
 const HEAD_BYTES = 128;
 
-it('notes each flipped bit that takes something, and is whole again once its peers have given it back', () => {
+it('detects each flipped bit that loses data, and is intact again once its peers have resent that', () => {
   const run = smallLog();
   const whole = modelOf(run.written).dump();
   const found = { whole: 0, damaged: 0 };
@@ -37,7 +40,7 @@ it('notes each flipped bit that takes something, and is whole again once its pee
   if (EXHAUSTIVE) console.log(`${found.whole} flips took nothing, ${found.damaged} were noted`);
 });
 
-it('refuses to start when nothing tells what it has promised', () => {
+it('refuses to start when no record of its promises is left', () => {
   const run = smallLog();
   for (let slot = 0; slot < SLOTS; slot += 1) run.disk.flipBit('votes', slot * VOTES_SLOT_BYTES, 0);
   run.disk.flipBit('log-00000001.seg', RECORDS_OFFSET, 0);

@@ -4,7 +4,7 @@ import { votersOnly } from '../../consensus/membership.ts';
 import { type Entry, EntryKind } from '../../consensus/types.ts';
 import { dump, LogRun, seededRandom } from '../testing/log-run.ts';
 
-describe('the log beside its model', () => {
+describe('the log, compared with its model', () => {
   it('shows what was appended at once, buffered, cached or read back, and again after a restart', () => {
     const property = fc.property(
       fc.integer(),
@@ -90,7 +90,7 @@ describe('the log beside its model', () => {
     expect(reads()).toBe(1);
   });
 
-  it('reads neighbours from the disk in one piece', () => {
+  it('reads adjacent entries from the disk in one read', () => {
     const run = new LogRun(seededRandom(1), { segmentBytes: 1 << 20, cacheBytes: 0 });
     for (let index = 1; index <= 100; index++)
       run.log.append(1 + (index % 2), [entry(Math.ceil(index / 2), 64)]);

@@ -27,7 +27,7 @@ function crashedLog(seed: number): LogRun {
   return run;
 }
 
-/** True if the log has, or knows that it may lack, all that so many records have made. */
+/** Whether the log has all of the first `records` records, or knows that it may be missing some. */
 function accountsFor(log: Log, run: LogRun, records: number): boolean {
   return [...modelOf(run.written.slice(0, records)).units].every(([id, model]) => {
     const unit = log.unit(id);

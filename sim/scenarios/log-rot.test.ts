@@ -16,8 +16,8 @@ const BLOCK_BYTES = 4096;
 /** Each slot begins here. */
 const VOTES_SLOTS = Array.from({ length: SLOTS }, (_, slot) => slot * VOTES_SLOT_BYTES);
 
-describe('the log over a rotting disk', () => {
-  it('notes each flipped byte of what was durable, keeps what lies before, and takes no flip for content', () => {
+describe('the log over a disk that corrupts data', () => {
+  it('detects each flipped durable byte, keeps what precedes it, and never returns a flip as content', () => {
     const run = writtenRun(3);
     const whole = run.model.dump();
     expect(run.disk.list().length).toBeGreaterThan(2);
@@ -28,13 +28,13 @@ describe('the log over a rotting disk', () => {
       run.disk.flipBit(name, offset, offset % 8);
       if (found === 'rot') noted += 1;
       else expect(found).toBe(whole);
-      // The next segment says where a sealed one ends, so its marks do not matter.
+      // The next segment records where a sealed one ends, so its durability markers do not matter.
       if (live) expect([name, offset, found]).toEqual([name, offset, 'rot']);
     }
     expect(noted).toBeGreaterThan(1000);
   });
 
-  it('takes no flip for content whatever was under way when the process died', () => {
+  it('never returns a flip as content, whatever was in progress when the process died', () => {
     const found = new Set<string>();
     for (let stop = 0; stop < 9; stop++) {
       const run = writtenRun(1);
@@ -54,7 +54,7 @@ describe('the log over a rotting disk', () => {
     expect(found).toEqual(new Set(['legal', 'rot']));
   });
 
-  it('notes damage below the last flush but one, whatever a crash does on top', () => {
+  it('detects corruption before the second last flush, even after a crash', () => {
     for (let seed = 1; seed <= 24; seed++) {
       const run = new LogRun(seededRandom(seed), OPTIONS);
       const ends: End[] = [];
@@ -85,7 +85,7 @@ describe('the log over a rotting disk', () => {
     }
   });
 
-  it('notes damage to the last flush though one mark is damaged too', () => {
+  it('detects corruption of the last flush though one durability marker is corrupt too', () => {
     for (const slot of [4096, 8192]) {
       const run = writtenRun(1);
       run.writeAnythingToKeep();
@@ -98,7 +98,7 @@ describe('the log over a rotting disk', () => {
     }
   });
 
-  it('vouches for what it recovered from a torn flush, once that is flushed again', () => {
+  it('treats what it recovered from a torn flush as durable, once that is flushed again', () => {
     let recovered = 0;
     for (let seed = 1; seed <= 400; seed++) {
       const run = new LogRun(seededRandom(seed), OPTIONS);
@@ -124,7 +124,7 @@ describe('the log over a rotting disk', () => {
     expect(recovered).toBeGreaterThan(30);
   });
 
-  it('keeps a vote though rot takes it from the log and from one slot, and a crash what was not synced', () => {
+  it('keeps a vote though corruption takes it from the log and from one slot, and a crash what was not synced', () => {
     for (let seed = 1; seed <= 40; seed++) {
       const run = writtenRun(1);
       const promised = vote(run, 2);
@@ -165,7 +165,7 @@ describe('the log over a rotting disk', () => {
       for (let restart = 0; restart < 3; restart++) {
         expect(log.units().every((id) => log.unit(id).recovering)).toBe(true);
         expect(dump(log)).toBe(kept);
-        // The commit may be another, for it is only a hint.
+        // The commit index may differ, because it is only a hint.
         expect(hard(log)).toMatchObject(promised.map(({ term, vote }) => ({ term, vote })));
         log.flush(() => {});
         // With a part of the repair done first, what is left must be seen as damaged again.
@@ -220,7 +220,7 @@ describe('the log over a rotting disk', () => {
     }
   });
 
-  it('knows it by one mark alone, if nothing was written behind what that one vouches for', () => {
+  it('knows it from a single durability marker, if nothing was written after what that covers', () => {
     for (const slot of [4096, 8192]) {
       const { run, damage } = twoUnits();
       damage();
@@ -230,10 +230,10 @@ describe('the log over a rotting disk', () => {
     }
   });
 
-  it('knows nothing of how far a damaged unit went if the last mark may be lost, or its segment', () => {
+  it('does not know how far a corrupt unit went if the last durability marker may be lost, or its segment', () => {
     const marks = twoUnits();
     marks.damage();
-    // The log stands as with the next flush done, but for the closing mark.
+    // The log is as after the next flush, except for the closing durability marker.
     const { disk } = marks.run;
     const mark = disk.read('log-00000001.seg', 4096, 8192);
     marks.run.write({
@@ -257,7 +257,7 @@ describe('the log over a rotting disk', () => {
     }
   });
 
-  it('loses nothing by damage to what no unit needs any more', () => {
+  it('loses nothing by corruption of what no unit needs any more', () => {
     const run = writtenRun(3);
     const { log } = run;
     for (const id of log.units()) {
@@ -283,7 +283,7 @@ describe('the log over a rotting disk', () => {
     expect(segmentsOf(run)).toHaveLength(1);
   });
 
-  it('never tells of less than before, or peers would take the disk for an older one, though no unit lost anything', () => {
+  it('never reports a shorter log than before if no unit lost anything, or peers would take the disk for an older one', () => {
     const { run } = twoUnits();
     const { name, offset } = endOf(run);
     run.write({ unit: 1, hard: { term: 3, vote: 0, commit: 1 } });
@@ -301,7 +301,7 @@ describe('the log over a rotting disk', () => {
     expect(log.durableEnd).toBeGreaterThan(told);
   });
 
-  it('finds rot when an entry is read back', () => {
+  it('detects corruption when an entry is read back', () => {
     const run = new LogRun(seededRandom(1), OPTIONS);
     const offset = RECORDS_OFFSET + 40; // behind a hard state
     run.write({ unit: 2, hard: { term: 1, vote: 0, commit: 0 } });
@@ -336,7 +336,7 @@ describe('the log over a rotting disk', () => {
     expect(log.units().every((id) => log.unit(id).recovering)).toBe(true);
   });
 
-  it('notes that segments were swapped', () => {
+  it('detects that segments were swapped', () => {
     const run = writtenRun(3);
     const first = run.disk.read('log-00000001.seg', 0, 1e9);
     run.disk.write('log-00000002.seg', 0, [first], () => {});
@@ -348,7 +348,7 @@ describe('the log over a rotting disk', () => {
     ['commits what it has no entry of', [hardState(1, 0, 0), hardState(1, 0, 1)], 'commits 1 of 0'],
     ['leaves a gap', [entry(1), entry(3)], 'leaves a gap after 1'],
     ['drops what it committed', [entry(1), hardState(1, 0, 1), entry(1)], 'would drop'],
-  ])('takes a log that %s for damaged, though every checksum holds', (_what, records, message) => {
+  ])('treats a log that %s as corrupt, though every checksum matches', (_what, records, message) => {
     const run = new LogRun(seededRandom(1), OPTIONS);
     run.write({ unit: 1, hard: { term: 1, vote: 0, commit: 0 } });
     run.flush();
@@ -365,7 +365,7 @@ describe('the log over a rotting disk', () => {
     expect(log.rot?.message).toContain(message);
   });
 
-  it('notes that both marks are damaged, for nothing tells what they vouched for', () => {
+  it('reports corruption if both durability markers are corrupt, because it is unknown what they covered', () => {
     const run = writtenRun(1);
     run.disk.flipBit('log-00000001.seg', 4096, 0);
     run.disk.flipBit('log-00000001.seg', 8192, 0);
@@ -373,7 +373,7 @@ describe('the log over a rotting disk', () => {
     expect(outcome(run)).toBe('rot');
   });
 
-  it('needs but one copy of the votes', () => {
+  it('needs only one copy of the votes', () => {
     const run = writtenRun(3);
     const whole = run.model.dump();
     for (const slot of VOTES_SLOTS) {
@@ -386,7 +386,7 @@ describe('the log over a rotting disk', () => {
     }
   });
 
-  it('recovers with the promises of its log when all copies of the votes are damaged', () => {
+  it('recovers with the promises of its log when all copies of the votes are corrupt', () => {
     const run = writtenRun(3);
     for (const slot of VOTES_SLOTS) run.disk.flipBit('votes', slot + 30, 0);
     const log = Log.open(run.disk, IDENTITY, OPTIONS);
@@ -395,7 +395,7 @@ describe('the log over a rotting disk', () => {
     expect(log.units().every((id) => log.unit(id).recovering)).toBe(true);
   });
 
-  it('refuses a log of which nothing tells what it has promised, and changes nothing', () => {
+  it('refuses a log with no record of its promises left, and changes nothing', () => {
     const run = writtenRun(3);
     for (const slot of VOTES_SLOTS) run.disk.flipBit('votes', slot + 30, 0);
     run.disk.flipBit('log-00000002.seg', RECORDS_OFFSET + 40, 0);
@@ -427,7 +427,7 @@ describe('the log over a rotting disk', () => {
   });
 });
 
-/** A log of so many segments is all flushed, with nothing under way. */
+/** Returns a run whose log has `segments` segments, all flushed, with nothing in progress. */
 function writtenRun(segments: number): LogRun {
   const run = new LogRun(seededRandom(11), OPTIONS);
   while (segmentsOf(run).length < segments) {

@@ -124,7 +124,7 @@ describe('members', () => {
     expect(new Set(digests).size).toBe(1);
   });
 
-  it('a new server whose peers have compacted their logs gets their books, and then follows', () => {
+  it('a new server whose peers have compacted their logs gets snapshots, and then follows', () => {
     const installed: string[] = [];
     const { world, load } = start({
       later: [place(4, 'hz1')],
@@ -332,7 +332,7 @@ describe('members', () => {
     run(world, '200 more', () => load.answered >= before + 200);
   });
 
-  it("a removed server makes room by itself where no other voter hears the unit's leader, which has not heard of it", () => {
+  it("a removed server steps aside by itself where no other voter hears the unit's leader, which has not heard of it", () => {
     const { world, load } = start({
       perSecond: 0,
       later: [place(4, 'hz2')],

@@ -17,7 +17,7 @@ it('keeps a tenth of the memory free, and leaves a small server some accounts', 
 });
 
 it.each([[[1]], [[1, 1, 1, 1]], [[8, 1, 1]]])(
-  'leaves room for a base with units of %j',
+  'leaves memory for a base with units of %j',
   (sizes) => {
     const units = sizes.map((accountCount) => ({ machine: { accountCount } }));
     const { accounts, accountsMax } = accountsIn(units, accountsMaxOf(128e9));

@@ -43,7 +43,7 @@ it.each(['promotions', 'splits'] as const)(`a small run of %s holds (seed ${seed
   expect(runPlan(plan).findings).toEqual([]);
 });
 
-describe('a promotion after a slow line', () => {
+describe('a promotion after a slow link', () => {
   const what = {
     kind: 'delay',
     from: { zone: 'hz1' },
@@ -77,7 +77,7 @@ it('counts the wait for the arbiter as recovery time, although reads go on', () 
 });
 
 describe('a city that was only cut off', () => {
-  it('books beside its successor until the line returns, and every report says so', () => {
+  it('keeps booking alongside its successor until the link returns, and every report says so', () => {
     const report = run(cityCutOff, 3_000);
     expect(failed(report)).toEqual([]);
     const { lost, rpoMs, twoBanksMs } = report.record.cities!;

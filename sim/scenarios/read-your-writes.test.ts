@@ -16,7 +16,7 @@ const SECOND_US = 1_000_000;
 const LEDGER = 978;
 const ACCOUNTS = 6;
 const STEPS = 60;
-/** A server dies, and the one that died before comes back, once in so many steps. */
+/** Steps between two kills of a server. At each kill the previous victim is restarted. */
 const KILL_EVERY = 6;
 const ALL = { fromTimestamp: 0n, toTimestamp: 2n ** 63n - 1n, reversed: true, limit: 8_190 };
 

@@ -190,7 +190,7 @@ it('grants nothing to a group while a server could not apply that', () => {
   cluster.until('the grant', () => all().every((one) => one[0]?.name === change.name));
 });
 
-describe('units go over to newer rules', () => {
+describe('units switch to newer rules', () => {
   it('once all servers know these, and not while one is old', () => {
     const cluster = new Cluster([2, 3]);
     cluster.runFor(2);
@@ -220,7 +220,7 @@ describe('units go over to newer rules', () => {
     cluster.end();
   });
 
-  it('and keep them over restarts and in copied books', () => {
+  it('and keep them over restarts and in snapshots', () => {
     const cluster = new Cluster([], { server: { logKeepBytes: 8 << 10 } });
     cluster.until('newer rules', () => cluster.rules.join() === `${last}`);
     const held = cluster.world.host(3).server!.units.map(({ machine }) => machine.index);
@@ -249,7 +249,7 @@ it('a new feature waits for the last server, and then for none', () => {
   expect(refusalAfter(() => cluster.world.kill(3))).toBeUndefined();
 });
 
-describe('an older release is refused once its units have gone over', () => {
+describe('an older release is refused once its units have switched', () => {
   const hashOf = (cluster: Cluster, id: number) => {
     const { disk } = cluster.world.host(id);
     const hash = createHash('sha256');

@@ -64,7 +64,7 @@ test('a leader with corrupt books hands over, repairs them under load, and leads
   end();
 });
 
-test('a repaired replica applies the entries that were committed while its books were on the way', () => {
+test('a repaired replica applies the entries that were committed during its snapshot transfer', () => {
   const { world, leader, run, booksOf, corrupt, end } = rehearsal(1, {
     server: { copyBytesPerSecond: 100_000 },
   });
@@ -99,7 +99,7 @@ test('a replica that is being repaired still votes, so that the unit survives th
   end();
 });
 
-test('nothing is deleted while no replica has sound books', () => {
+test('nothing is deleted while no replica has intact books', () => {
   const { world, load, run, booksOf, has, corrupt } = rehearsal(3);
   for (const id of [1, 2, 3]) corrupt(id);
   run(10, 'the findings', () => [1, 2, 3].every((id) => booksOf(id).corruption !== null));
@@ -126,7 +126,7 @@ test('two servers that each lead a corrupt unit repair them without a third', ()
 });
 
 test.for(['received a part of the snapshot', 'installing books', 'books installed'])(
-  'a repair comes to its end though the server dies after "%s"',
+  'a repair completes though the server dies after "%s"',
   (line) => {
     const { world, leader, run, booksOf, has, corrupt, end } = rehearsal(4);
     corrupt(leader, 'account_row');
@@ -150,7 +150,7 @@ function lookUpOldest({ world, run }: ReturnType<typeof rehearsal>, id: Uint32Ar
   return answers[0]!;
 }
 
-test('a read that meets damage is answered by another leader, and starts the repair', () => {
+test('a read that hits corruption is answered by another leader, and starts the repair', () => {
   const all = rehearsal(6, { server: { residentTransfersMax: 0 } });
   const { leader, run, booksOf, end } = all;
   const id = booksOf(leader)

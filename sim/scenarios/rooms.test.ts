@@ -24,7 +24,7 @@ const FIVE_ROOMS = {
   copies: 3,
 };
 
-it('goes from three rooms to five and back under load', () => {
+it('goes from three zones to five and back under load', () => {
   const rooms = new RoomsWorld({ seed, units: 4 });
   expect(rooms.change({ change: 'balance' })).toBe('done');
   expect(rooms.addZone({ name: 'sh2', city: 'sh', leaderWeight: 1 })).toBe('done');
@@ -54,7 +54,7 @@ it('goes from three rooms to five and back under load', () => {
   expect(rooms.finish()).toEqual([]);
 });
 
-it('spreads the units of nine founders, and lets one server a zone vote in the registry', () => {
+it('spreads the units of nine founders, and lets one server per zone vote in the registry', () => {
   const servers = Array.from({ length: 9 }, (_, i) => ({
     id: i + 1,
     zone: ['hz1', 'hz2', 'sh1'][i % 3]!,
@@ -73,7 +73,7 @@ it('spreads the units of nine founders, and lets one server a zone vote in the r
 it.each([
   ['the log', {}],
   ['the books', { logKeepBytes: 1 }],
-])('moves the leading copy away and back by %s, and the new server takes the lead', (_, server) => {
+])('moves the leading replica away and back by %s, and the new server takes the lead', (_, server) => {
   const servers = ['hz1', 'hz2', 'sh1', 'hz2'].map((zone, i) => ({ id: i + 1, zone }));
   const rooms = new RoomsWorld({ seed, units: 2, servers, copies: 3, server });
   rooms.until('spread', () => rooms.serversOf(2).length === 3);
@@ -117,7 +117,7 @@ it('goes on without its first city once commits survive one, and keeps that rule
   expect(rooms.finish()).toEqual([]);
 });
 
-it('replaces the only copy in the second city when that is lost for good', () => {
+it('replaces the only replica in the second city when that is lost for good', () => {
   const zones = FIVE_ROOMS.zones.slice(1);
   const servers = FIVE_ROOMS.servers.slice(0, 4);
   const rooms = new RoomsWorld({
@@ -162,7 +162,7 @@ it('hands leaders over when weights change, with placements and without', () => 
   expect(leaders()).toEqual([2, 2, 2, 2]);
 });
 
-it('gives a removed keeper a successor while all units are on all servers', () => {
+it('replaces a removed full replica while all units are on all servers', () => {
   const rooms = new RoomsWorld({ seed, units: 1 }, 0);
   expect(rooms.change({ change: 'setKeepers', keepers: [1, 2] })).toBe('done');
   rooms.addServer('hz2');
@@ -174,7 +174,7 @@ it('gives a removed keeper a successor while all units are on all servers', () =
   expect(rooms.topology.layout!.keepers).toEqual([1, 3]);
 });
 
-it('names one keeper at the first placement, though a server is silent just then', () => {
+it('names one full replica at the first placement, though a server is silent just then', () => {
   const rooms = new RoomsWorld({ seed, units: 2 }, 0);
   rooms.pause(1);
   rooms.world.kill(3);
@@ -184,7 +184,7 @@ it('names one keeper at the first placement, though a server is silent just then
   expect(rooms.topology.layout).toMatchObject({ keepers: [3] });
 });
 
-it('keeps the two keepers that release 0.2.0 has named, until an operator names fewer', () => {
+it('keeps the two full replicas that release 0.2.0 has named, until an operator names fewer', () => {
   const rooms = new RoomsWorld({ seed, units: 2 }, 0);
   const leader = rooms.world.hosts.find(({ server }) => server!.registry.group.serving)!;
   leader.server!.registry.revise({ keepers: [1, 3] });
@@ -197,7 +197,7 @@ it('keeps the two keepers that release 0.2.0 has named, until an operator names 
   expect(rooms.finish()).toEqual([]);
 });
 
-describe('a server without copies', () => {
+describe('a server without replicas', () => {
   /** Returns the statuses of two payments, of which the second spends what the first brings. */
   function relayWhileCutOff(): number[] | null {
     const rooms = new RoomsWorld({ seed, units: 3 }, 0);

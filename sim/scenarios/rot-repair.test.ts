@@ -6,9 +6,9 @@ import type { Host } from '../world/host.ts';
 import { Random } from '../world/random.ts';
 import { World } from '../world/world.ts';
 
-// A byte of one server's log rots while it is down. The server comes back without what lay behind,
-// is given it again by its peers, and only then votes. No answered transfer is lost, though another
-// server dies before or after.
+// A byte of one server's log is corrupted while it is down. The server restarts without the entries
+// after it, refetches them from its peers, and only then votes. No acknowledged transfer is lost,
+// although another server dies before or after.
 
 const SECOND_US = 1_000_000;
 const CORRUPT = 2;
@@ -67,7 +67,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     expect(lines.join('\n')).toContain('log is repaired; all lost entries were fetched');
     expect(corrupt.server!.recovering).toEqual([]);
     book(50);
-    // The rotten server's vote, and what it holds, count again.
+    // The repaired server's vote and entries count again.
     world.kill(1);
     book(100);
     world.restart(1);
@@ -127,7 +127,7 @@ function groupsOf({ server }: Host) {
   return server!.units.map(({ group }) => group.raft.status());
 }
 
-/** The flipped bit is within the records, below what the marks vouch for. */
+/** Flips a bit within the records that the durability markers cover. */
 function damage({ disk }: Host, random: Random): void {
   const segments = disk.list().filter((name) => name.endsWith('.seg'));
   const name = segments[random.below(segments.length)]!;

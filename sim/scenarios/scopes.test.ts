@@ -30,7 +30,7 @@ function record(id: number, code: number, sides: readonly number[] = [0, 0]): Ui
   return words;
 }
 
-it("a limited caller is judged rightly by a server whose replicas don't have the accounts yet", () => {
+it("a limited caller is authorized correctly by a server whose replicas don't have the accounts yet", () => {
   const { world, until } = ledWorld(seed, 2);
   const ask = (start: (done: GatewayDone) => void) => {
     const answers: (string | Uint32Array)[] = [];

@@ -42,7 +42,7 @@ const lost: Choose = () => 0;
 const kept: Choose = (options, what) => (what === 'torn' ? 0 : options - 1);
 
 interface Cut {
-  /** The cut comes after so many steps of this server's disk. */
+  /** The power is cut after `step` disk operations of this server. */
   readonly at: { readonly server: number; readonly step: number };
   readonly servers: readonly number[];
   /** What the disks keep is drawn if nothing is said. */
@@ -71,7 +71,7 @@ function faultsAfter({ at, servers, choose }: Cut): string[] {
   return isDone() ? load.wrong : ['not whole and equal after 30 s'];
 }
 
-/** A life without a cut has so many steps on each server. */
+/** Returns the number of disk operations on each server in a run without a power cut. */
 function stepsOf(): number[] {
   const { world, load, go } = begin();
   world.scheduler.run(30 * SECOND_US, () => {

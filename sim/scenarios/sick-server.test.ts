@@ -4,8 +4,7 @@ import { ledWorld } from '../testing/led-world.ts';
 
 const UNITS = 4;
 /**
- * A server that stands still for so long is sick by it, but not missed by those who would stand for
- * election.
+ * A pause that makes a server unhealthy, but is too short for its followers to start an election.
  */
 const STOP_US = 310_000;
 
@@ -17,7 +16,7 @@ function expectWhole({ world, load, until }: ReturnType<typeof ledWorld>): void 
   expect(load.wrong).toEqual([]);
 }
 
-describe('a server that can not be relied on', () => {
+describe('an unhealthy server', () => {
   it('C140 whose disk stalls gives its groups to the other city server, and takes them back later', () => {
     const run = ledWorld(1, UNITS);
     run.load.start(200);
@@ -39,7 +38,7 @@ describe('a server that can not be relied on', () => {
     expectWhole(run);
   });
 
-  it('whose process stands still gives its groups away as soon as it goes on', () => {
+  it('whose process pauses hands its groups over as soon as it resumes', () => {
     const run = ledWorld(2, UNITS);
     const { world, runMs, leads } = run;
     world.host(2).pauseFor(STOP_US);
@@ -52,7 +51,7 @@ describe('a server that can not be relied on', () => {
     expectWhole(run);
   });
 
-  it('stands still for less and keeps what it leads', () => {
+  it('pauses for less and keeps what it leads', () => {
     const { world, runMs, leads } = ledWorld(3, UNITS);
     world.host(2).pauseFor(140_000);
     runMs(1_000);
@@ -69,7 +68,7 @@ describe('a server that can not be relied on', () => {
     expectWhole(run);
   });
 
-  it('books on where no peer is better, though it was about to hand a unit over', () => {
+  it('keeps booking where no peer is better, though it was about to hand a unit over', () => {
     const run = ledWorld(14, UNITS);
     const { world, load, until, runMs } = run;
     world.kill(1);
@@ -89,7 +88,7 @@ describe('a server that can not be relied on', () => {
     expectWhole(run);
   });
 
-  it('keeps its groups where a peer has stood nearly as long: on a machine that is slow for all they would wander', () => {
+  it('keeps its groups where a peer has paused nearly as long, or they would wander on a machine that is slow for all', () => {
     const run = ledWorld(4, UNITS);
     const { world, runMs, leads } = run;
     for (const id of [1, 3]) {
@@ -104,7 +103,7 @@ describe('a server that can not be relied on', () => {
     expectWhole(run);
   });
 
-  it('never gives them to a peer that reports the same: the remote one leads if only it is well', () => {
+  it('never gives them to a peer that reports the same: the remote one leads if only it is healthy', () => {
     const run = ledWorld(5, UNITS);
     const { world, runMs, leads } = run;
     for (const id of [1, 2]) world.host(id).pauseFor(STOP_US);
@@ -171,12 +170,12 @@ describe('a process that ends', () => {
     expectWhole(run);
   });
 
-  it('is followed by the remote server where the city’s other one is sick: that one does not stand for election', () => {
+  it('is followed by the remote server where the city’s other one is unhealthy: that one does not stand for election', () => {
     const run = ledWorld(13, UNITS);
     const { world, leads, runMs, until } = run;
     world.host(2).pauseFor(STOP_US);
     until('all with 1', () => leads(1) === UNITS);
-    // The remote server has all entries by then, or only the sick one could lead.
+    // The remote server has all entries by then. Otherwise only the unhealthy one could lead.
     runMs(100);
     expect(world.host(2).server!.health.problem).toBe('event loop stalled');
     world.kill(1);
@@ -186,7 +185,7 @@ describe('a process that ends', () => {
     expectWhole(run);
   });
 
-  it('is missed little longer where the city’s other server was sick and the remote one lacks the last entries', () => {
+  it('is missed little longer where the city’s other server was unhealthy and the remote one lacks the last entries', () => {
     const run = ledWorld(11, UNITS);
     const { world, load, leads, runMs, until } = run;
     world.host(2).pauseFor(STOP_US);
@@ -203,7 +202,7 @@ describe('a process that ends', () => {
     expectWhole(run);
   });
 
-  it('is missed little longer where its zone falls silent and the city’s other server was sick', () => {
+  it('is missed little longer where its zone falls silent and the city’s other server was unhealthy', () => {
     const run = ledWorld(12, UNITS);
     const { world, load, leads, runMs, until } = run;
     world.host(2).pauseFor(STOP_US);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { World } from '../world/world.ts';
 
-it('servers end before they vouch for a unit whose first leader shares out accounts in its own way', () => {
+it('servers exit before they vouch for a unit whose first leader maps accounts to units differently', () => {
   const world = new World({ seed: 1, units: 2 });
   world.start();
   for (const { server } of world.hosts) {

@@ -35,7 +35,7 @@ const IN_FLIGHT_BYTES = IN_FLIGHT_ENTRIES_MAX * 1.3 * ENTRY_BYTES_MAX;
 /** The server is alone, and each client sends it one full batch after the other. */
 class Load {
   readonly host: Host;
-  /** This much waited for the books at the most. */
+  /** Peak amount of dirty data that waited for write-back. */
   dirtyMax = 0;
   answered = 0;
   failed = 0;

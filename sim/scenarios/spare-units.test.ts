@@ -20,7 +20,7 @@ function run(
   return runPlan(parsePlan({ drill, seed: 1, ...cluster, durationMs, load, faults }));
 }
 
-it('a spare unit that has rested through a horizon, a repair and a promotion takes load', () => {
+it('a spare unit that was idle through a horizon, a repair and a promotion takes load', () => {
   const { findings, faults, requests, cities } = run('rest', 10_000, 0.9, [
     { atMs: 0, forMs: null, what: { kind: 'archive', ageMs: 0 } },
     { atMs: 1_500, forMs: 100, what: { kind: 'wipe', at: { server: 1 } } },

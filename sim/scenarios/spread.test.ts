@@ -51,7 +51,8 @@ describe('a spread account', () => {
     for (let at = 0; at < results.length; at += RESULT_WITH_BALANCES_WORDS) {
       expect(results[at + ResultWord.status]).toBe(TransferStatus.created);
     }
-    // Only the customer's side is told, for the other one is not known in one unit.
+    // Only the customer's balances are returned, because no single unit knows those of the spread
+    // account.
     expect(results[ResultWord.flags]).toBe(ResultFlag.creditBalances);
     const machines = units.world.host(1).server!.units;
     units.until(() => machines.every(({ machine }) => machine.lastRowTimestamp > 0n));

@@ -42,7 +42,7 @@ export function accountsIn(words: Uint32Array): AccountFields[] {
   return Array.from({ length: count }, (_, i) => unpackAccount(words, i * RECORD_WORDS));
 }
 
-/** The page must have balances. */
+/** Decodes a page of an account statement. The page must have been requested with balances. */
 export function statementIn(words: Uint32Array): Statement {
   const stride = TRANSFER_ROW_WORDS + BALANCES_WORDS;
   const rows = Array.from({ length: (words.length - RECORD_WORDS) / stride }, (_, i) => {
@@ -57,8 +57,8 @@ function transferAt(words: Uint32Array, at: number): ShownTransfer {
 }
 
 /**
- * Two accounts in each unit, of which one may not be overdrawn. Writers book all kinds of transfers
- * on them without a break.
+ * A closed-loop write load for tests of consistent reads. It creates two accounts in each unit, one
+ * of which may not be overdrawn, and books all kinds of transfers on them until it is stopped.
  */
 export class BusyAccounts {
   readonly ids: readonly bigint[];
@@ -80,7 +80,7 @@ export class BusyAccounts {
     for (let i = 0; i < writers; i += 1) this.#write(servers[i % servers.length]!);
   }
 
-  /** Returns when every write has been answered. */
+  /** Stops the writers, and runs the simulation until every write has been answered. */
   stop(): void {
     this.#isStopped = true;
     this.#units.until(() => this.#unanswered === 0);
@@ -133,7 +133,10 @@ export class BusyAccounts {
     });
   }
 
-  /** The transfers must be whole chains, with states that agree with their posts and voids. */
+  /**
+   * Asserts that a read has shown each of `chains` completely or not at all, and that the states of
+   * its pending transfers agree with the posts and voids shown.
+   */
   expectWhole(shown: ReadonlyMap<bigint, ShownTransfer>, chains: readonly bigint[][]): void {
     const parts = chains.filter((ids) => ids.some((id) => shown.has(id) !== shown.has(ids[0]!)));
     expect(parts).toEqual([]);
@@ -148,7 +151,10 @@ export class BusyAccounts {
     expect(new Map(ended.map(({ id, state }) => [id, state]))).toEqual(ends);
   }
 
-  /** The statements must be those of all accounts, whole and oldest first. Returns their transfers. */
+  /**
+   * Asserts that statements agree with each other and with their accounts' balances, and returns
+   * their transfers by id. Pass the complete statements of all accounts, each oldest first.
+   */
   expectAgreement(statements: readonly Statement[]): Map<bigint, ShownTransfer> {
     const shown = new Map(statements.flatMap(({ rows }) => rows.map((row) => [row.id, row])));
     for (const { account, rows } of statements) {

@@ -4,7 +4,10 @@ import type { SimulatedBooks } from '../books/books.ts';
 
 export type BlobTable = 'transfer_row' | 'run_block' | 'run_segment' | 'account_row';
 
-/** Changes or deletes the first row of a table, for tests that need the damage in a known place. */
+/**
+ * Corrupts the first row of a table by zeroing its value, or deletes it if `isLost`. For tests that
+ * need the damage at a known location.
+ */
 export function damageRow(books: SimulatedBooks, table: BlobTable, isLost = false): void {
   const { values } = LAYOUTS[table];
   const change = `UPDATE ${table} SET ${values} = zeroblob(length(${values}))`;

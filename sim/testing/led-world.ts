@@ -5,10 +5,15 @@ import { ScenarioLoad } from './scenario-load.ts';
 const SECOND_US = 1_000_000;
 const LIMIT_US = 20 * SECOND_US;
 
-/** Conditions are looked at only so often, since they cost more than most events. */
+/**
+ * Simulated time between two polls of a condition. A poll costs more than most simulation events.
+ */
 const LOOK_US = 5_000;
 
-/** Every unit is led, all leaders are home, and `load` is ready to start. */
+/**
+ * Starts a simulated cluster of 3 servers, and runs it until servers 1 and 2 each lead half of the
+ * units. Returns it with a load that is ready to start, its log lines and helpers to run it.
+ */
 export function ledWorld(seed: number, units: number) {
   const lines: { timeUs: number; server: ServerId; text: string }[] = [];
   const world = new World({
@@ -17,7 +22,10 @@ export function ledWorld(seed: number, units: number) {
     log: (timeUs, server, _level, text) => lines.push({ timeUs, server, text }),
   });
   const { scheduler } = world;
-  /** The result tells how long it took, ms. */
+  /**
+   * Runs the simulation until the condition holds, and returns how many ms that took. Throws after
+   * 20 s.
+   */
   const until = (what: string, isSo: () => boolean): number => {
     const startUs = scheduler.nowUs;
     while (!isSo()) {
@@ -35,7 +43,7 @@ export function ledWorld(seed: number, units: number) {
   const load = new ScenarioLoad(world, seed, 4 * units);
   until('accounts created', () => load.isReady);
   until('leaders home', () => leads(1) === units / 2 && leads(2) === units / 2);
-  // The last leader transfer ends here.
+  // Let the last leadership transfer finish.
   runMs(1_000);
   return { world, load, lines, leads, until, runMs };
 }

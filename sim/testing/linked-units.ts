@@ -8,14 +8,20 @@ import { World } from '../world/world.ts';
 import { statusesOf } from './three-units.ts';
 
 const SECOND_US = 1_000_000;
-/** Leaders go home within this time, and the first two units then have theirs on two servers. */
+/**
+ * Time within which leadership moves to the preferred servers. Units 1 and 2 are then led by
+ * different servers.
+ */
 const HOMING_MS = 7_000;
 const LEDGER = 978;
 
-/** Each unit has one account. */
+/**
+ * A simulated cluster with one account in each unit, for tests of transfers and chains between
+ * units.
+ */
 export class LinkedUnits {
   readonly world: World;
-  /** The account of unit 1 comes first. */
+  /** The id of each unit's account, indexed by unit - 1. */
   readonly accounts: readonly number[];
 
   constructor(seed: number, units: number, release = RELEASE) {
@@ -57,15 +63,17 @@ export class LinkedUnits {
     return servers.find(({ units }) => units[unit - 1]!.group.serving)!;
   }
 
-  /** A held unit puts nothing into its log, as if it had no quorum. */
+  /**
+   * Pauses or resumes a unit. While paused it appends nothing to its log, as if it had no quorum.
+   */
   hold(unit: number, isHeld: boolean): void {
     for (const replica of this.all) if (replica.unit === unit) replica.isPaused = isHeld;
   }
 
   /**
-   * A transfer of 5 goes from an account of each unit to one of the next, linked if there are
-   * several, through the server that leads the first. The statuses are there once they are
-   * answered.
+   * Sends a transfer of 5 from the account of each listed unit to that of the next, as one chain,
+   * through the leader of the first unit. The returned `statuses` are null until the response
+   * arrives.
    */
   send(id: number, ...units: readonly number[]): { statuses: readonly number[] | null } {
     const count = units.length - 1;

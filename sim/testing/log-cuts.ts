@@ -5,32 +5,37 @@ import { dump, IDENTITY, type LogRun, modelOf, prefixOf, writeTo } from './log-r
 import { oddOutcomesOf, outcomesOf } from './outcomes.ts';
 import { SteppedDisk } from './stepped-disk.ts';
 
+/** How thoroughly `PowerCutTester` explores the disk states that a power cut can leave. */
 export interface CutOptions {
   readonly log: LogOptions;
-  /** This many disks are tried a cut. Of those with one odd sector, one of so many is. */
+  /** Maximum number of random disk states tried per power cut. */
   readonly outcomes: number;
+  /** Of the disk states in which one sector differs from all others, every n-th is tried. */
   readonly oddEvery: number;
-  /** One of so many recovered disks is cut again while it recovers. */
+  /** Every n-th disk state also gets further power cuts during its recovery. */
   readonly againEvery: number;
-  /** This many disks are tried for a cut while a disk recovers. */
+  /** Maximum number of disk states tried per power cut during a recovery. */
   readonly outcomesAgain: number;
-  /** One of so many recovered disks is also written on. */
+  /** Every n-th recovered log is also written to, and then recovered once more. */
   readonly afterlifeEvery: number;
 }
 
-/** A recovered log may hold any of these, up to that record of the history. */
+/**
+ * The contents that a recovered log may have, as text, each with the number of written records that
+ * it corresponds to.
+ */
 type Legal = ReadonlyMap<string, number>;
 
 interface Opened {
   readonly log: Log;
   readonly found: string;
-  /** The log holds so many records. */
+  /** Number of written records that the recovered log contains. */
   readonly count: number;
 }
 
 /**
- * The power is cut at a point of a log's life in all the ways there are, and what is left must
- * recover.
+ * Tests crash recovery of the log: simulates a power cut at the current point of a run, enumerates
+ * the disk states that it could leave, and checks that each recovers to a legal state.
  */
 export class LogCutter {
   readonly #run: LogRun;
@@ -39,8 +44,9 @@ export class LogCutter {
   #odd = 0;
   cuts = 0;
   states = 0;
-  /** This many disks recovered to all that was written, and so many to less. */
+  /** Number of disk states that recovered everything that was written. */
   whole = 0;
+  /** Number of disk states that recovered only a prefix of what was written. */
   shorter = 0;
 
   constructor(run: LogRun, options: CutOptions, random: Random) {
@@ -59,8 +65,8 @@ export class LogCutter {
       if (count === written.length) this.whole += 1;
       else this.shorter += 1;
     }
-    // The process dies alone, and what the next one reads may not be durable until it has seen to
-    // that.
+    // Also kill only the process. The next one then reads data that is not durable until it has
+    // synced it.
     for (const choose of [first, last, half]) {
       const left = new SteppedDisk(this.#run.disk);
       left.disk.killProcess(choose);
@@ -76,7 +82,10 @@ export class LogCutter {
     }
   }
 
-  /** The result tells how many records the log holds. */
+  /**
+   * Recovers a disk state, checks it, and returns the number of records in the log. With `again`,
+   * also cuts the power during the recovery.
+   */
   #recover(left: SteppedDisk, legal: Legal, again: boolean): number {
     this.states += 1;
     const state = this.states;
@@ -87,8 +96,8 @@ export class LogCutter {
       done = true;
     });
     if (again) {
-      // Until a log has said that all it read is durable, it may come to less at the next start,
-      // never to more.
+      // Until the log has reported that all it read is durable, the next start may recover less,
+      // but never more.
       const opening = new Map([...legal].filter(([, holds]) => holds <= count));
       const exactly = new Map([[found, count]]);
       do {
@@ -101,11 +110,14 @@ export class LogCutter {
     return count;
   }
 
-  /** What was lost is written again, byte for byte, and nothing else may come back with it. */
+  /**
+   * Writes the first lost record again, byte for byte, and checks that no other lost record
+   * reappears with it.
+   */
   #afterlife(left: SteppedDisk, log: Log, count: number, state: number): void {
     left.drain();
     const lost = this.#run.written[count];
-    // A term that the votes file has kept must not fall.
+    // Don't rewrite a hard state, because a term that the votes file has kept must not decrease.
     const next = lost !== undefined && 'hard' in lost ? undefined : lost;
     if (next !== undefined) {
       writeTo(log, next);
@@ -139,7 +151,10 @@ const first: Choose = () => 0;
 const last: Choose = (options) => options - 1;
 const half: Choose = (options, what) => (what === 'begun' ? 1 : what === 'done' ? 0 : options >> 1);
 
-/** Terms and votes stand in a file of their own too, which may be further than the log. */
+/**
+ * Returns every legal content of a log that has recovered between `least` and `most` of the run's
+ * records. Terms and votes are also stored in the votes file, which may be ahead of the log.
+ */
 export function legalStates(run: LogRun, least: number, most: number): Legal {
   const legal = new Map<string, number>();
   for (let count = least; count <= most; count++) {

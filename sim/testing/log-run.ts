@@ -26,8 +26,8 @@ export const IDENTITY: LogIdentity = {
 };
 
 /**
- * The caller writes one record at a time, and a log's content is what its records make, one after
- * the other.
+ * One record that a test writes to the log. The log's expected content is the result of applying
+ * these records in order.
  */
 export type Written =
   | { readonly unit: number; readonly entry: Entry }
@@ -39,14 +39,16 @@ export type Written =
 const NO_BOOKS: LogPosition = { index: 0, term: 0 };
 
 interface UnitModel {
-  /** The entries start after this mark. */
+  /**
+   * Snapshot metadata of the position after which the entries start. Null if they start at index 1.
+   */
   start: SnapshotMark | null;
   entries: Entry[];
   hard: HardState;
   installing: LogPosition;
 }
 
-/** The model is dumb: whole arrays, no files. */
+/** A trivial in-memory reference model of the Raft log, with one array of entries per unit. */
 export class LogModel {
   readonly units = new Map<number, UnitModel>();
 
@@ -120,8 +122,8 @@ export function writeTo(log: Log, written: Written): void {
 }
 
 /**
- * The log's disk completes its operations one by one when asked, and all that was ever written is
- * known.
+ * Drives the production log over a simulated disk that completes operations one at a time, and
+ * keeps a reference model of everything written.
  */
 export class LogRun {
   readonly #stepped: SteppedDisk;
@@ -129,19 +131,22 @@ export class LogRun {
   readonly #options: LogOptions;
   log: Log;
   written: Written[] = [];
-  /** The model has what `written` makes. */
+  /** The reference model after all of `written`. */
   model = new LogModel();
-  /** A flush that is done has covered so many of `written`. */
+  /** Number of records of `written` that a completed flush has made durable. */
   durable = 0;
-  /** The last restart has found so many records. */
+  /** Number of records that the last restart recovered. */
   kept = 0;
   /**
-   * This many records were written as each flush began since the start of the process, and before
-   * it.
+   * The number of records written when each flush of the current process began, and when that
+   * process started.
    */
   flushed: number[] = [];
   errors: Error[] = [];
-  /** Peers were told that the log was durable so far. */
+  /**
+   * The durable end of the log after its last completed flush, which a server would have reported
+   * to its peers.
+   */
   #told = 0;
 
   constructor(random: Random, options: LogOptions) {
@@ -159,12 +164,12 @@ export class LogRun {
     return this.#stepped.waiting;
   }
 
-  /** False means that there is no operation to complete. */
+  /** Completes the oldest pending disk operation. Returns false if there is none. */
   complete(): boolean {
     return this.#stepped.complete();
   }
 
-  /** The process has died, so what it had asked for does not come any more. */
+  /** Drops the pending disk operations, as when the process dies. */
   forget(): void {
     this.#stepped.forget();
   }
@@ -192,12 +197,12 @@ export class LogRun {
     writeTo(this.log, written);
   }
 
-  /** Consensus could write this next. */
+  /** Writes a random record that Raft could write next. */
   writeAnything(): void {
     this.#writeAnything(true);
   }
 
-  /** All that was ever written is still there afterwards. */
+  /** Writes a random record that Raft could write next, but no compaction or reset. */
   writeAnythingToKeep(): void {
     this.#writeAnything(false);
   }
@@ -250,9 +255,9 @@ export class LogRun {
   }
 
   /**
-   * The process ends, with the machine or without, and the next one starts. What it finds must be
-   * what the first so many records make, and all of the durable ones. The others are forgotten, as
-   * by the next process.
+   * Ends the process, by a power cut ('crash') or alone ('kill'), and reopens the log. Throws
+   * unless the log contains a prefix of the written records that includes all durable ones. The
+   * lost records are dropped from the model.
    */
   restart(how: 'crash' | 'kill'): void {
     this.#stepped.forget();
@@ -262,8 +267,8 @@ export class LogRun {
   }
 
   /**
-   * A damaged log has the beginning of what so many records made of each unit, and all terms and
-   * votes.
+   * Whether a corrupt log has recovered to a legal state: for each unit a prefix of some earlier
+   * content, with the durable term and vote.
    */
   isDamaged(log: Log): boolean {
     const made = [...this.written.keys(), this.written.length].map((count) =>
@@ -289,8 +294,8 @@ export class LogRun {
   }
 
   /**
-   * Nothing durable is missing of a unit that is not recovering. One that is recovering held no
-   * more than what is known of it.
+   * Whether a unit of a corrupt log accounts for all its durable entries. It either still has them,
+   * or is recovering and does not underestimate how far its log went.
    */
   #isBounded(log: Log, id: number, { start, entries }: UnitModel): boolean {
     const unit = log.unit(id);
@@ -307,12 +312,12 @@ export class LogRun {
   reopen(): void {
     this.log = Log.open(this.disk, IDENTITY, this.#options);
     expect(this.log.rot).toBeNull();
-    // Peers take a log that has less for an older copy.
+    // Peers would take a log whose durable end went back for a restored, older disk.
     expect(this.log.durableEnd).toBeGreaterThanOrEqual(this.#told);
     const found = dump(this.log);
     const flushed = this.flushed;
     for (let count = this.durable; count <= this.written.length; count++) {
-      // Terms and votes stand in a file of their own too, which may be further than the log.
+      // Terms and votes are also stored in the votes file, which may be ahead of the log.
       for (const votes of [count, ...flushed]) {
         const records = prefixOf(this.written, count, votes);
         const model = modelOf(records);
@@ -331,7 +336,10 @@ export class LogRun {
   }
 }
 
-/** The votes file tells as much as `votes` records do. */
+/**
+ * Returns the first `count` records, plus the newer terms and votes that the votes file would add
+ * if it reflected the first `votes` records.
+ */
 export function prefixOf(written: readonly Written[], count: number, votes: number): Written[] {
   const records = written.slice(0, count);
   return votes <= count ? records : [...records, ...raisedVotes(records, written.slice(0, votes))];
@@ -343,7 +351,10 @@ export function modelOf(written: readonly Written[]): LogModel {
   return model;
 }
 
-/** The terms and votes of `later` may go further than those of `records`. */
+/**
+ * Returns a hard state record for each unit whose term or vote in `later` is ahead of that in
+ * `records`.
+ */
 function raisedVotes(records: readonly Written[], later: readonly Written[]): Written[] {
   const [log, votes] = [modelOf(records), modelOf(later)];
   const raised: Written[] = [];

@@ -9,16 +9,17 @@ type Message = RaftMessage['message'];
 const ZONE = { name: 'hz1', city: 'hz', leaderWeight: 1 };
 
 /**
- * Server 1 of three is alone: the test speaks for the others, and its disk does what it is told
- * only when the test lets it.
+ * Server 1 of a cluster of 3, run in isolation. The test sends the peers' messages, and decides
+ * when disk operations complete.
  */
 export class LoneServer {
   readonly sent: PeerMessage[] = [];
   readonly disk: SimDisk;
-  /** The server wants its process to end for this reason. */
+  /** The fatal error with which the server has asked to end its process, or null. */
   failure: Error | null = null;
-  /** Syncs are counted over all processes, and the one of this number fails. */
+  /** Number of disk syncs so far, over all processes. */
   syncs = 0;
+  /** Number of the sync that fails, counted from 1. With 0 none fails. */
   failingSync = 0;
   readonly #pending: (() => void)[] = [];
   #server: Server;
@@ -64,14 +65,14 @@ export class LoneServer {
     if (this.failure === null) this.#server.turn();
   }
 
-  /** Consensus of the server's unit has said these messages. */
+  /** Returns the Raft messages of one type that the server has sent. */
   said<T extends Message['type']>(type: T): Extract<Message, { type: T }>[] {
     return this.sent
       .flatMap((peer) => (peer.type === 'raft' ? [peer.message] : []))
       .filter((message): message is Extract<Message, { type: T }> => message.type === type);
   }
 
-  /** The disk does all that it was asked. */
+  /** Completes all pending disk operations, including those that they trigger. */
   sync(): void {
     for (let done = this.#pending.shift(); done !== undefined; done = this.#pending.shift()) {
       done();
@@ -79,10 +80,7 @@ export class LoneServer {
     }
   }
 
-  /**
-   * The process is killed, with all that it had written and not synced in the system's cache, and a
-   * new one starts.
-   */
+  /** Kills the process and starts a new one. Unsynced writes stay in the page cache. */
   kill(): void {
     this.#server.stop();
     this.failure = null;
@@ -91,7 +89,7 @@ export class LoneServer {
     this.#server = this.#open();
   }
 
-  /** A power cut takes every sector that was not synced, and a new process starts. */
+  /** Cuts the power, which loses every unsynced sector, and starts a new process. */
   crash(): void {
     this.#server.stop();
     this.#pending.length = 0;

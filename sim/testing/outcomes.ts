@@ -5,8 +5,8 @@ import { SteppedDisk } from './stepped-disk.ts';
 type Left = (choose: Choose) => SteppedDisk;
 
 /**
- * A power cut could leave each of these disks, and each has a future of its own. They are all if
- * there are at most `limit`, else so many drawn at random.
+ * Yields independent copies of the disk in the states that a power cut could leave: all of them if
+ * there are at most `limit`, and otherwise `limit` random ones.
  */
 export function* outcomesOf(disk: SimDisk, limit: number, random: Random): Generator<SteppedDisk> {
   const { count, left } = cutOf(disk);
@@ -17,7 +17,10 @@ export function* outcomesOf(disk: SimDisk, limit: number, random: Random): Gener
   }
 }
 
-/** One sector fared otherwise than all others: it was torn, or it alone was lost or kept. */
+/**
+ * Yields the disk states after a power cut in which one sector differs from all others: it is torn,
+ * or it alone is lost or kept.
+ */
 export function* oddOutcomesOf(disk: SimDisk): Generator<SteppedDisk> {
   const { left } = cutOf(disk);
   const versions: number[] = [];
@@ -27,8 +30,8 @@ export function* oddOutcomesOf(disk: SimDisk): Generator<SteppedDisk> {
   });
   for (const others of ['lost', 'kept'] as const) {
     for (const [odd, count] of versions.entries()) {
-      // Where the same bytes were written again only a tear that leaves neither shows, so a few of
-      // these will do.
+      // A sector rewritten with the same bytes shows only a tear that leaves garbage, so test just
+      // a few.
       if (count === 1 && (others === 'lost' || odd % 8 !== 0)) continue;
       if (count > 1) yield left(allBut(odd, others, null));
       for (const tornHow of count > 1 ? [0, 1, 2] : [2]) yield left(allBut(odd, others, tornHow));
@@ -48,8 +51,8 @@ function cutOf(disk: SimDisk): { count: number; left: Left } {
 }
 
 /**
- * The tree of choices is walked leaf by leaf: each leaf differs from the one before in the last
- * choice that has options left.
+ * Yields the disk state of every combination of choices, by a depth-first walk of the tree of
+ * choices.
  */
 function* everyPath(left: Left): Generator<SteppedDisk> {
   const path: number[] = [];
@@ -73,7 +76,10 @@ function wholeSectors(choose: (options: number) => number): Choose {
   return (options, what) => (what === 'torn' ? 0 : choose(options));
 }
 
-/** One sector fares otherwise than all the others. With `tornHow` it is torn. */
+/**
+ * Returns the choices for a power cut in which the sector `odd` alone is kept or lost, unlike the
+ * `others`. With `tornHow` it is torn instead.
+ */
 function allBut(odd: number, others: 'lost' | 'kept', tornHow: number | null): Choose {
   let sector = -1;
   return (options, what) => {
@@ -89,7 +95,7 @@ function allBut(odd: number, others: 'lost' | 'kept', tornHow: number | null): C
       case 'tornAt':
         return Math.floor(options / 3);
       default:
-        // Names and sizes are kept, since there would be no sector without them.
+        // Keep file names and sizes, because the sectors would not exist without them.
         return options - 1;
     }
   };

@@ -13,7 +13,10 @@ const TEST_LOAD: LoadPlan = {
   shape: 'steady',
 };
 
-/** Gives a plan of plain transfers on two units in three zones, without faults. */
+/**
+ * Returns a short plan without faults: ordinary transfers on 2 units in 3 zones. `load` overrides
+ * parts of its load.
+ */
 export function testPlan(load: Partial<LoadPlan> = {}, durationMs = 500): Plan {
   return {
     drill: 'test',

@@ -16,10 +16,15 @@ import { World, type WorldOptions } from '../world/world.ts';
 import { ScenarioLoad } from './scenario-load.ts';
 
 const SECOND_US = 1_000_000;
-/** Conditions are looked at only so often, since they cost more than most events. */
+/**
+ * Simulated time between two polls of a condition. A poll costs more than most simulation events.
+ */
 const LOOK_US = 20_000;
 
-/** A cluster under load, and an operator who changes its layout. */
+/**
+ * A simulated cluster under load, with the operator's commands that change its zones, servers and
+ * replica placements.
+ */
 export class RoomsWorld {
   readonly world: World;
   readonly load: ScenarioLoad;
@@ -37,7 +42,7 @@ export class RoomsWorld {
     if (perSecond > 0) this.load.start(perSecond);
   }
 
-  /** The registry says this, as the member knows it that has applied most of its log. */
+  /** The topology according to the running server that has applied most of the registry's log. */
   get topology(): Topology {
     const registries = this.#running.map(({ server }) => server!.registry);
     return registries.reduce((a, b) => (b.index > a.index ? b : a)).topology!;
@@ -51,13 +56,19 @@ export class RoomsWorld {
     return this.#running.find(({ server }) => server!.unit(unit)?.group.serving)?.id ?? 0;
   }
 
-  /** Even a healthy unit has no leader for some milliseconds while it hands over to the preferred one. */
+  /**
+   * Waits up to 1 s for the unit to have a leader, and returns it. Even a healthy unit has none for
+   * a few ms during a leadership transfer.
+   */
   waitForLeader(unit: number): ServerId {
     this.until(`unit ${unit} has a leader`, () => this.leaderOf(unit) !== 0, 1);
     return this.leaderOf(unit);
   }
 
-  /** The result tells how long it took, ms. */
+  /**
+   * Runs the simulation until the condition holds, and returns how many ms that took. Throws after
+   * `seconds`.
+   */
   until(what: string, isSo: () => boolean, seconds = 60): number {
     const { scheduler } = this.world;
     const startUs = scheduler.nowUs;
@@ -73,7 +84,9 @@ export class RoomsWorld {
     this.world.scheduler.run(this.world.scheduler.nowUs + seconds * SECOND_US);
   }
 
-  /** Gives 'done', or the code of the refusal. */
+  /**
+   * Requests a change of the layout and waits for the response. Returns 'done', or the error code.
+   */
   change(change: LayoutChange): string {
     this.#requests += 1;
     const request = { id: `${this.#requests}`, change, isTrial: false };
@@ -111,7 +124,10 @@ export class RoomsWorld {
     return answer;
   }
 
-  /** Waits until each unit is where the registry says and nowhere else, and is led from there. */
+  /**
+   * Waits until each unit is on exactly the servers that the registry assigns, and is led by its
+   * preferred one.
+   */
   settle(): void {
     this.pause(0.2);
     this.until('all units are in their places', () =>
@@ -119,7 +135,10 @@ export class RoomsWorld {
     );
   }
 
-  /** Ends the load, and gives what the books have wrong. */
+  /**
+   * Stops the load, lets the cluster settle, and returns the violations that the checks of the
+   * books find.
+   */
   finish(): string[] {
     this.load.stop();
     this.until('all requests are answered', () => this.load.isIdle);

@@ -8,8 +8,8 @@ import { testPlan } from './plan.ts';
 const RUN_MS = 4_000;
 
 /**
- * The first server is away for so long that its peers have compacted their logs, so it gets their
- * books.
+ * A mix of faults for the determinism test. The first keeps server 3 down until its peers have
+ * compacted their logs, so that it needs a snapshot.
  */
 const FAULTS: readonly TimedFault[] = [
   { atMs: 0, forMs: 2_600, what: { kind: 'crash', at: { server: 3 } } },
@@ -40,7 +40,10 @@ const LOAD: LoadPlan = {
   shape: 'steady',
 };
 
-/** The result shows that the run had faults, crossings, reads and copied books. */
+/**
+ * Simulates a fixed run with faults, for the test that a seed always runs the same. Returns the run
+ * hash, and counts that show that it had reads, snapshots and cross-unit transfers.
+ */
 export function sameRun(seed: number) {
   let copies = 0;
   const world = new World({
@@ -62,7 +65,7 @@ export function sameRun(seed: number) {
     return started;
   });
   const [, second] = world.hosts[0]!.server!.units;
-  // The second unit has sent these attempts to the first, and knows them to be finished.
+  // The number of cross-unit attempts that unit 2 has sent to unit 1 and knows to be finished.
   const [crossings] = second!.machine.finishedThrough(1);
   return {
     runHash: scheduler.runHash,

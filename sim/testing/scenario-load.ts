@@ -5,22 +5,22 @@ import { Opening } from '../load/opening.ts';
 import type { World } from '../world/world.ts';
 import { testPlan } from './plan.ts';
 
-/** A scenario ends its load itself, long before this. */
+/** Nominal duration of the load. A scenario stops it long before. */
 const DURATION_MS = 3_600_000;
 
 /**
- * Clients book plain transfers, half of them between units, while a scenario does things to their
- * servers.
+ * A background load of ordinary transfers, half of them between units, which runs while a scenario
+ * test manipulates the servers.
  */
 export class ScenarioLoad {
   readonly #world: World;
   readonly #seed: number;
   readonly #accounts: Accounts;
   readonly #opening: Opening;
-  /** Each start has a load of its own. */
+  /** One load for each call of start(). */
   readonly #loads: RunningLoad[] = [];
 
-  /** The world was started before. */
+  /** Starts creating the accounts. The cluster must have been started. */
   constructor(world: World, seed: number, accounts: number) {
     this.#world = world;
     this.#seed = seed;
@@ -28,7 +28,7 @@ export class ScenarioLoad {
     this.#opening = new Opening(world, this.#accounts);
   }
 
-  /** A load is ready once its accounts are there. */
+  /** Whether all accounts exist, so that start() may be called. */
   get isReady(): boolean {
     return this.#opening.isDone;
   }
@@ -40,7 +40,7 @@ export class ScenarioLoad {
     this.#loads.push(beginLoad(this.#world, plan, this.#accounts));
   }
 
-  /** What was sent goes on until it is answered. */
+  /** Stops new requests. Those already sent continue until they are answered. */
   stop(): void {
     for (const load of this.#loads) load.stop();
   }
@@ -53,7 +53,10 @@ export class ScenarioLoad {
     return this.#loads.every(({ idle }) => idle);
   }
 
-  /** The texts say what the books of any server have wrong, once all have settled. */
+  /**
+   * The violations that the checks of the books find on any server. Read it only after the cluster
+   * has settled.
+   */
   get wrong(): string[] {
     const texts = this.#loads.flatMap((load) =>
       CHECKERS_OF_BOOKS.flatMap((checker) => checker.check({ world: this.#world, load }).findings),

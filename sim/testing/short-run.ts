@@ -3,10 +3,13 @@ import type { Entry } from '../../consensus/types.ts';
 import type { LogOptions } from '../../server/core/log/log.ts';
 import type { LogRun } from './log-run.ts';
 
-/** The log is so small that a short run fills several segments. */
+/** Log options with such small segments that a short run fills several. */
 export const SHORT_LOG: LogOptions = { segmentBytes: 12_288 + 5 * 4096, cacheBytes: 600 };
 
-/** The run has all that a log does in a short life, and yields where the power may go. */
+/**
+ * A scripted run that exercises every operation of the log. It yields at each point where a test
+ * may cut the power.
+ */
 export function* shortRun(run: LogRun): Generator<void> {
   function* flush(): Generator<void> {
     yield;
@@ -19,29 +22,29 @@ export function* shortRun(run: LogRun): Generator<void> {
   run.write({ unit: 1, entry: entry(1, 1, 40) });
   run.write({ unit: 2, entry: entry(1, 1, 9) });
   yield* flush();
-  // This flush comes right behind another, before its closing mark is on disk.
+  // This flush directly follows another, before that one's durability marker is on disk.
   run.write({ unit: 1, entry: entry(1, 2, 200) });
   run.flush();
   while (run.log.flushing && run.complete()) yield;
   run.write({ unit: 1, hard: { term: 1, vote: 2, commit: 1 } });
   run.write({ unit: 3, hard: { term: 4, vote: 1, commit: 0 } });
   run.flush();
-  run.write({ unit: 1, entry: entry(1, 3, 10) }); // while it is under way
+  run.write({ unit: 1, entry: entry(1, 3, 10) }); // while the flush is in progress
   while (run.complete()) yield;
   yield* flush();
-  // A new leader's entry takes the place of two, which are truncated.
+  // A new leader's entry replaces two entries, which are truncated.
   run.write({ unit: 1, hard: { term: 2, vote: 0, commit: 1 } });
   run.write({ unit: 1, entry: entry(2, 2, 33) });
-  // Books are announced, for unit 3 in vain, and the next segments note it.
+  // Snapshot installs are announced, and the next segments record that. Unit 3's never completes.
   run.write({ unit: 3, installing: { index: 8, term: 3 } });
   run.write({ unit: 2, installing: { index: 9, term: 2 } });
   yield* flush();
-  // This many sectors do not fit in one flush, so the next segment begins.
+  // These sectors don't fit in the current segment, so the next one begins.
   run.write({ unit: 2, entry: entry(1, 2, 3_500) });
   run.write({ unit: 2, hard: { term: 1, vote: 3, commit: 2 } });
   yield* flush();
-  // The second record ends with its block, as a flush may, and the third must not follow if the
-  // second is lost.
+  // The second record ends at a block boundary, as a flush may. If it is lost, the third must be
+  // too.
   run.write({ unit: 2, entry: entry(1, 3, 40) });
   run.write({ unit: 2, entry: entry(1, 4, 4096 - 32 - 72) });
   run.write({ unit: 3, hard: { term: 5, vote: 0, commit: 0 } });
@@ -54,7 +57,7 @@ export function* shortRun(run: LogRun): Generator<void> {
   yield* flush();
   run.write({ unit: 1, entry: entry(3, 4, 1) });
   yield* flush();
-  // The books hold what is committed, and another unit's are replaced by what its leader has.
+  // Unit 1 compacts its committed entries, and unit 2 installs a snapshot.
   run.write({ unit: 1, compact: { index: 3, term: 2, membership: votersOnly([1, 2, 3]) } });
   run.write({ unit: 2, reset: { index: 9, term: 2, membership: votersOnly([2, 3, 4]) } });
   run.write({ unit: 3, installing: { index: 0, term: 0 } });

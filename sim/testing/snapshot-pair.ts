@@ -20,18 +20,24 @@ const ROW_BYTES = SNAPSHOT_ROW_WORDS[SnapshotTable.transfers]! * 4;
 const UNIT = 1;
 const LATE = 2;
 const STEP_MS = 10;
-/** This server copies from the leader too. */
+/** Id of a second server that also requests a snapshot from the leader. */
 const RIVAL = 4;
-/** A leader offers again when it hears from a peer that it waits for. */
+/**
+ * Interval at which the leader repeats its offer of a snapshot, as a real one does when it hears
+ * from the peer.
+ */
 const OFFER_MS = 300;
 
 export interface SnapshotPairOptions {
   readonly seed: number;
-  /** These messages arrive in place of the one that was sent. */
+  /**
+   * Returns the messages that arrive in place of the one sent, to simulate loss, duplication or
+   * corruption.
+   */
   readonly disturb?: (message: SnapshotMessage) => readonly SnapshotMessage[];
   readonly partRows?: number;
   readonly bytesPerSecond?: number;
-  /** The disks at both ends take so long for anything. */
+  /** Duration of every disk operation, at both ends. */
   readonly diskMs?: number;
 }
 
@@ -41,26 +47,26 @@ interface Task {
 }
 
 /**
- * A copy goes over a channel that may lose, double and change what it carries. Either of two
- * servers leads.
+ * Runs a snapshot transfer between the production sender and receiver, over a channel that may
+ * lose, duplicate or corrupt messages. Servers 1 and 3 are the sources, and either can lead.
  */
 export class SnapshotPair {
   readonly random: Random;
   readonly lines: string[] = [];
   readonly target: SimulatedBooks;
-  /** Two servers have the same books, and this one leads. */
+  /** Which of the two source servers, 1 or 3, currently leads. */
   leader: ServerId = 1;
   leads = true;
-  /** These servers are in the city of the one that copies. It hears no other follower. */
+  /** The servers in the receiver's city. It is in contact with no other follower. */
   near: ServerId[] = [];
-  /** Each server has sent so many bytes in chunks. */
+  /** Bytes that each server has sent in chunks. */
   readonly sentBytes = new Map<ServerId, number>();
-  /** The disk is that of the server that copies. */
+  /** Whether the receiver's disk is full. */
   isDiskFull = false;
   installs = 0;
-  /** This many chunks were on their way and not taken at the most. */
+  /** Highest number of chunks that were in flight and unacknowledged at once. */
   windowMax = 0;
-  /** All chunks together had so many transfers. */
+  /** Total number of transfers in all chunks sent. */
   sentTransfers = 0;
   nowMs = 0;
   readonly #options: SnapshotPairOptions;
@@ -132,7 +138,7 @@ export class SnapshotPair {
     return this.#pull.progressOf(UNIT);
   }
 
-  /** The folds go into the books of both that may lead. */
+  /** Commits the write batches to the books of both source servers. */
   book(...writeBatches: readonly WriteBatch[]): void {
     for (const books of this.#books.values()) this.writeBatch(books, writeBatches);
   }
@@ -149,7 +155,7 @@ export class SnapshotPair {
     }
   }
 
-  /** The server's process is another, in which no copy is under way. */
+  /** Restarts a source server, which ends its snapshot transfers. */
   restartSource(server: ServerId = this.leader): void {
     const books = this.#books.get(server)!;
     books.crash();
@@ -166,7 +172,10 @@ export class SnapshotPair {
     this.#term += 1;
   }
 
-  /** Another server has a copy under way, or goes on with it, but takes nothing. */
+  /**
+   * Starts or keeps alive a snapshot transfer from the leader to another server, which never takes
+   * a chunk.
+   */
   copyToRival(): void {
     const nothing = { sequence: 0, table: 0, crc: 0, body: new Uint8Array(0) };
     for (const kind of [SnapshotKind.open, SnapshotKind.next]) {
@@ -180,7 +189,9 @@ export class SnapshotPair {
     this.#pull = this.#newPull();
   }
 
-  /** The copy runs until the books are installed, or the time is over. */
+  /**
+   * Runs until the snapshot is installed, or for `seconds` at most. Calls `each` after every step.
+   */
   run(seconds: number, each: () => void = () => {}): void {
     const endMs = this.nowMs + seconds * 1_000;
     for (; this.nowMs < endMs && this.installs === 0; this.nowMs += STEP_MS) {
@@ -196,7 +207,10 @@ export class SnapshotPair {
     }
   }
 
-  /** All is there, in one state. */
+  /**
+   * Asserts that exactly one snapshot was installed, and that the receiver's books equal the
+   * leader's and pass verification.
+   */
   expectSame(): void {
     expect(this.installs).toBe(1);
     const [target, source] = [this.target, this.source].map((books) => {

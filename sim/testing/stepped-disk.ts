@@ -1,6 +1,6 @@
 import { SimDisk } from '../world/disk.ts';
 
-/** The disk completes its operations one by one when asked. */
+/** A simulated disk whose operations complete one at a time, when the test says so. */
 export class SteppedDisk {
   readonly disk: SimDisk;
   readonly #waiting: (() => void)[] = [];
@@ -16,7 +16,7 @@ export class SteppedDisk {
     return this.#waiting.length;
   }
 
-  /** False means that there is no operation to complete. */
+  /** Completes the oldest pending operation. Returns false if there is none. */
   complete(): boolean {
     const complete = this.#waiting.shift();
     complete?.();
@@ -27,7 +27,7 @@ export class SteppedDisk {
     while (this.complete());
   }
 
-  /** The process has died, so what it had asked for does not come any more. */
+  /** Drops the pending operations, as when the process dies. */
   forget(): void {
     this.#waiting.length = 0;
   }

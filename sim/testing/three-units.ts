@@ -21,10 +21,13 @@ export const UNITS = [1, 2, 3];
 
 type Done = (error: Error | null, words: Uint32Array) => void;
 
-/** The cluster is asked as by its clients: each request by the next server in turn. */
+/**
+ * A simulated cluster of 3 units with blocking helpers for requests, which rotate through its
+ * servers.
+ */
 export class ThreeUnits {
   readonly world: World;
-  /** Each unit has one of these account ids. */
+  /** One account id of each unit, indexed by unit - 1. */
   readonly customers: readonly bigint[];
   #nextServer = 0;
 
@@ -38,7 +41,7 @@ export class ThreeUnits {
     this.customers = UNITS.map((unit) => this.accountIn(unit));
   }
 
-  /** The id is the first from there on that is at home in the unit. */
+  /** Returns the first account id, from `from` on, that maps to `unit`. */
   accountIn(unit: number, from = 1n): bigint {
     let id = from;
     while (this.unitOf(id) !== unit) id += 1n;
@@ -59,7 +62,10 @@ export class ThreeUnits {
     return this.world.host(server).server!.gateway;
   }
 
-  /** The request is answered with these words. */
+  /**
+   * Sends a request through the next server, runs the simulation until it succeeds, and returns the
+   * packed response.
+   */
   ask(send: (gateway: Gateway, done: Done) => RequestHandle): Uint32Array {
     this.#nextServer = (this.#nextServer + 1) % 3;
     let answer: Uint32Array | null = null;
@@ -71,7 +77,7 @@ export class ThreeUnits {
     return answer!;
   }
 
-  /** Each account has a status. */
+  /** Creates accounts, and returns the status of each. */
   create(accounts: readonly AccountFields[]): number[] {
     return statusesOf(this.createAccounts(accounts));
   }
@@ -81,7 +87,7 @@ export class ThreeUnits {
     return this.ask((to, done) => to.createAccounts(records, accounts.length, done));
   }
 
-  /** The results have balances. */
+  /** Books transfers, and returns their packed results, which include balances. */
   book(...transfers: Partial<TransferFields>[]): Uint32Array {
     const events = transfers.map((transfer) => transferOf({ ledger: LEDGER, ...transfer }));
     return this.ask((to, done) =>
@@ -100,7 +106,7 @@ export class ThreeUnits {
   }
 }
 
-/** The results must have no balances. */
+/** Returns the status of each packed result. The results must not include balances. */
 export function statusesOf(results: Uint32Array): number[] {
   const count = results.length / RESULT_WORDS;
   return Array.from({ length: count }, (_, i) => results[i * RESULT_WORDS + ResultWord.status]!);
