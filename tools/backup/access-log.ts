@@ -6,6 +6,7 @@ import type { Store } from '../../server/system/store/store.ts';
 import { ENCRYPTED_ENDING } from './cut-index.ts';
 import type { Recipients } from './keys.ts';
 
+/** A server whose access log is to be backed up. */
 export interface LoggingServer {
   readonly id: number;
   readonly address: string;
@@ -13,12 +14,16 @@ export interface LoggingServer {
   readonly signal?: AbortSignal;
 }
 
-/** A server must never reach a path outside of its folder. */
+/**
+ * Allowed form of an access-log file's name. It keeps a server from writing outside its folder in
+ * the backup.
+ */
 const FILE_NAME = /^\d{15}-[0-9a-f]{16}\.jsonl$/;
 
 /**
- * Stores the finished files of a server's calls that the place lacks, and only then lets the server delete
- * old ones. Gives the number of new files. Throws `store_failed`, `access_log_failed`, and as calls do.
+ * Copies a server's finished access-log files that the backup does not have yet, and only then lets
+ * the server delete old ones. Returns the number of files copied. Throws `store_failed`,
+ * `access_log_failed` and RPC errors.
  */
 export async function addAccessLog(
   store: Store,

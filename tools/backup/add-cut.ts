@@ -15,42 +15,52 @@ import type { Recipients } from './keys.ts';
 import { lastCut } from './last-cut.ts';
 import { type BlockFiles, RecordsCheck } from './unit-records.ts';
 
-/** Asks a server for the files of the next cut. */
+/** Requests the next backup increment (cut) from a server, and streams its files in chunks. */
 export type AskForCut = (request: BackupRequest) => AsyncIterable<BundlePart>;
 
 export interface AddCutOptions {
   readonly store: Store;
   readonly ask: AskForCut;
-  /** The keys that must have signed the cut, if the user has named any. */
-  readonly policy: Uint8Array | null;
-  /** The cut is encrypted to these keys. A backup has such cuts only, or none. */
-  readonly recipients?: Recipients | undefined;
   /**
-   * A server makes a piece only when the last one was taken, so this spares it too. The default is
-   * that of `defaultRate`.
+   * The user's policy file: the public keys that must have signed the increment. Null trusts the
+   * keys that the increment itself names.
    */
+  readonly policy: Uint8Array | null;
+  /**
+   * The public keys to encrypt the increment to. A backup's increments are either all encrypted or
+   * all plaintext.
+   */
+  readonly recipients?: Recipients | undefined;
+  /** Rate limit. By backpressure it also throttles the server. Defaults to `defaultRate`. */
   readonly recordsPerSecondMax?: number | undefined;
   readonly onProgress: (done: number, total: number) => void;
 }
 
 export interface AddedCut {
   readonly about: CutAbout;
-  /** The cut has so many records, in so many stored bytes. */
+  /** Number of audit-log records in the increment. */
   readonly records: number;
+  /** Bytes written to the store. */
   readonly bytes: number;
-  /** These recipients can decrypt this cut and all before it. A restore needs one of them. */
+  /**
+   * The public keys (recipients) that can decrypt this increment and all earlier ones. A restore
+   * needs the secret key of one.
+   */
   readonly readers: readonly string[];
 }
 
-/** A server must never reach a path outside of its cut. */
+/**
+ * Allowed paths of a unit's files in a backup increment; captures the unit and the kind of file. It
+ * keeps a server from writing outside the increment's folder.
+ */
 export const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block|notes|erasures)-\d+)\.zst$/;
 
 /**
- * Adds a cut with all that is new since the last whole one. The cut counts only once its last file
- * is there, and that is written when everything else is stored and checked.
- *
- * A backup has no catalogue and no lock. Earlier cuts are never rewritten, so the job needs no right
- * to destroy them. The price is that the newest cuts can be lost without a trace.
+ * Adds an increment (cut) to a backup, with all records since the last finished one. The increment
+ * counts only once its last file exists, which is written after everything else is stored and
+ * verified.
+ * A backup has no catalogue and no lock. Earlier increments are never rewritten, so the job needs
+ * no right to delete. The price is that the newest increments can be lost without a trace.
  */
 export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   const { store, ask, policy, recipients, onProgress } = options;
@@ -129,13 +139,20 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   }
 }
 
-/** A run takes at most a quarter of the time in which its records were made, so runs keep up. */
+/**
+ * Returns a backup run's default rate limit in records per second: 4 times the rate at which the
+ * records were made between the ISO times `from` and `to`, so that runs keep up, and at least
+ * 40,000.
+ */
 export function defaultRate(records: number, from: string | undefined, to: string): number {
   const ms = from === undefined ? Infinity : Math.max(1, Date.parse(to) - Date.parse(from));
   return Math.max(40_000, (4 * records * 1_000) / ms);
 }
 
-/** Joins the pieces of each file, which come one after the other. */
+/**
+ * Joins consecutive chunks of the same path into whole files. Throws `cut_unfit` for a file over
+ * its size limit.
+ */
 export async function* wholeFiles(
   pieces: AsyncIterable<BundlePart>,
 ): AsyncGenerator<BundlePart, void> {

@@ -1,11 +1,11 @@
-/**
- * A base is a place to start from, so that nobody needs the cuts before it. For each unit it has a
- * snapshot (server/core/books/snapshot.ts) of books that end at a cut's seal and have archived all that
- * they may. Its folder also has the small files of that cut, and so stands alone.
- *
- * The signed seal covers balances and hashes. All else rests on the manifest, which is signed only
- * once the cluster has adopted the base's horizon. docs/reference/storage-formats.md has the files.
- */
+// A base backup is a starting point for restores, which makes the earlier increments (cuts)
+// unnecessary. For each unit it has a snapshot (server/core/books/snapshot.ts) of the books at one
+// cut, with everything archivable removed. Its folder also has that cut's metadata files, so it is
+// self-contained.
+// The cut's signed seal covers the balances and hashes. Everything else depends on base.json, which
+// is signed only once the cluster has adopted the base as its archive horizon.
+// docs/reference/storage-formats.md lists the files.
+
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { bytesOf } from '../../ledger/audit/sum-node.ts';
@@ -27,32 +27,51 @@ import { BASE_FILE, type NamedCut } from './cuts.ts';
 import { baseDiffers, foreign } from './errors.ts';
 import { unpack } from './unpack.ts';
 
+/** Format version of base.json, a base backup's manifest. */
 export const BASE_FORMAT = 1;
 const VALUES_MAX = 2_000_000;
 
 const aboutSchema = z.strictObject({
   format: z.literal(BASE_FORMAT),
-  /** This is the fingerprint of the cut's manifest. */
+  /**
+   * Hash and size (`fingerprintOf`) of the manifest of the increment at which the base was made.
+   */
   cut: z.string(),
-  /** The base was made from this one, or from the beginning. */
+  /**
+   * The earlier base backup that this one was built from, or null if it was built from the
+   * beginning.
+   */
   from: z.strictObject({ epoch: z.int(), hash: z.string() }).nullable(),
   horizon: horizonSchema.omit({ baseHash: true }),
   kept: z.strictObject({ accounts: z.int(), rows: z.int(), ids: z.int() }),
-  /** Each unit has the text of `encodeState`, and `hashOf` each of its files. */
+  /**
+   * For each unit: its snapshot's state (`encodeState`) and the hash of each of its files
+   * (`baseFileHash`).
+   */
   units: z.array(z.strictObject({ state: z.string(), files: z.array(z.string()) })),
 });
+/** The content of base.json, a base backup's manifest. */
 export type BaseAbout = z.output<typeof aboutSchema>;
 
-/** The horizon of a base, but for where each unit stands. */
+/**
+ * The archive horizon that a new base backup will have, without the per-unit positions and the
+ * hash, which are known only once it is built.
+ */
 export type BasePlan = Omit<ClusterHorizon, 'units' | 'baseHash'>;
 
-/** One stored file of chunks, and the hash that the manifest lists. */
+/**
+ * A file of a base backup: compressed snapshot chunks of one unit, and the hash that base.json
+ * lists for them.
+ */
 export interface BaseFile {
   readonly path: string;
   readonly bytes: Uint8Array;
   readonly hash: string;
 }
 
+/**
+ * A base backup: a snapshot of all units at one increment (cut), from which a restore can start.
+ */
 export class Base {
   readonly cut: Cut;
   readonly files: Files;
@@ -60,7 +79,10 @@ export class Base {
   readonly about: BaseAbout;
   readonly horizon: ClusterHorizon;
 
-  /** Throws `base_differs` and `backup_foreign`, and as `Cut.read` does. */
+  /**
+   * Reads a base backup's metadata, and checks that it matches its increment (cut). Throws
+   * `base_differs`, `backup_foreign`, `backup_changed` and `backup_cut_short`.
+   */
   static async read(files: Files, named: NamedCut): Promise<Base> {
     const text = await getFile(files, `${named.folder}/${BASE_FILE}`);
     const cut = await Cut.read(files, named);
@@ -106,7 +128,11 @@ export class Base {
   }
 }
 
-/** A cut's time is in milliseconds, and no seal may be later than the horizon. */
+/**
+ * Returns the time of an archive horizon at this increment (cut), in ns as a decimal string. The
+ * cut's time has only milliseconds and no seal may be later than the horizon, so it is the last ns
+ * of that millisecond.
+ */
 export function horizonTimeOf({ about }: Cut): string {
   return `${BigInt(Date.parse(about.time) + 1) * 1_000_000n - 1n}`;
 }
@@ -115,7 +141,7 @@ export function chunksFile(unit: number, number: number): string {
   return `unit-${unit}/books-${number}.zst`;
 }
 
-/** Each chunk has its table and its length, and then its words. */
+/** Serializes snapshot chunks. Each is its table number, its length in words, and then its rows. */
 export function encodeChunks(chunks: readonly BooksChunk[]): Uint8Array {
   return bytesOf(
     concat(chunks.flatMap(({ table, rows }) => [Uint32Array.of(table, rows.length), rows])),
@@ -130,19 +156,29 @@ export function decodeChunks(words: Uint32Array): BooksChunk[] {
   return chunks;
 }
 
-/** Throws `base_differs` and `backup_changed`. */
+/**
+ * Decompresses a base backup's file, and checks it against its listed hash. Throws `base_differs`
+ * and `backup_changed`.
+ */
 export function chunksIn(file: BaseFile): BooksChunk[] {
   const chunks = decodeChunks(unpack(file.path, file.bytes));
   if (hashOf(chunks) === file.hash) return chunks;
   throw baseDiffers(file.path, `it is not as ${BASE_FILE} lists it`);
 }
 
-/** A copy of a base may lack erased texts, and is the same base. A text counts by its own hash. */
+/**
+ * Returns the SHA-256 of snapshot chunks without the texts of transfer notes, so that erasing a
+ * text does not change a base backup's hash. Each text is covered by the hash in its note; one that
+ * does not match that hash is left in.
+ */
 export function hashOf(chunks: readonly BooksChunk[]): string {
   const isSound = (note: Uint32Array): boolean => isErased(note, 0) || fitsHash(note, 0);
   return hash('sha256', encodeChunks(chunks.map((chunk) => erasing(chunk, isSound))));
 }
 
+/**
+ * Returns the snapshot chunk without the texts of the transfer notes for which `isGone` is true.
+ */
 export function erasing(chunk: BooksChunk, isGone: (note: Uint32Array) => boolean): BooksChunk {
   if (chunk.table !== SnapshotTable.keptNotes) return chunk;
   return { ...chunk, rows: withoutTexts(chunk.rows, isGone) };

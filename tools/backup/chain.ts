@@ -27,23 +27,31 @@ import { unpack } from './unpack.ts';
 import { verifyInPlace } from './vouch.ts';
 
 /**
- * A chain starts at the base of its last cut's horizon, at the first thing that the place still has,
- * or at a given base. The epoch 0 is the beginning of the books.
+ * Where a chain of backup increments starts:
+ * - `horizon`: at the base backup of the last increment's archive horizon, or else as `first`;
+ * - `first`: at the oldest point that the backup still has;
+ * - an epoch or a time: at that base backup. Epoch 0 is the beginning of the books.
  */
 export type ChainStart = 'horizon' | 'first' | NonNullable<CutPoint>;
 
-/** The cuts of a backup that lead from the beginning of the books, or from a base, to one of them. */
+/**
+ * The consecutive increments (cuts) of a backup that lead from a base backup, or from the beginning
+ * of the books, to a chosen increment. Restores and verification read it.
+ */
 export class Chain {
   readonly place: Place;
   readonly base: Base | null;
   readonly last: Cut;
   readonly isEncrypted: boolean;
-  /** Gives the files of the store as the server has sent them. */
+  /** Reads the backup's files, decrypted if necessary. */
   readonly #files: Files;
   readonly #cuts: readonly Cut[];
   readonly #hasher = new Hasher();
 
-  /** Fails as `of` does, and with `no_cut`. */
+  /**
+   * Opens the backup in `store`, and returns the chain of increments that ends at `point`. Throws
+   * `no_cut`, and whatever `of` throws.
+   */
   static async open(
     store: Store,
     point: CutPoint,
@@ -56,13 +64,14 @@ export class Chain {
   }
 
   /**
-   * Reads the small files of all these cuts, and checks their signatures. Throws `no_base`,
-   * `base_differs`, `backup_cut_short`, `backup_changed`, `backup_unsigned`, `backup_foreign`,
-   * `backup_encrypted` and `store_failed`.
-   *
-   * Only the last checkpoint, or a later one, must satisfy the policy: its roots cover all records.
-   * What no root covers rests on each cut's manifest.
-   * The base at the epoch of an `adopted` horizon must be that horizon's.
+   * Builds the chain that ends at `chosen`: reads every increment's metadata files, and checks
+   * their signatures. Only the last checkpoint, or a later one, must satisfy the policy, because
+   * its Merkle roots cover all records. Everything else depends on each increment's signed
+   * manifest.
+   * If the chain starts at the epoch of `adopted` (the cluster's archive horizon), its base backup
+   * must have that horizon's hash.
+   * Throws `no_base`, `base_differs`, `backup_cut_short`, `backup_changed`, `backup_unsigned`,
+   * `backup_foreign`, `backup_encrypted` and `store_failed`.
    */
   static async of(
     place: Place,
@@ -96,24 +105,35 @@ export class Chain {
     this.#cuts = cuts;
   }
 
-  /** Gives the base at an epoch of this chain. Fails as `Place.baseAt` does. */
+  /**
+   * Returns the base backup at an epoch of this chain. Throws `base_differs` if none matches the
+   * chain's increments.
+   */
   baseAt(epoch: number): Promise<Base> {
     return this.place.baseAt(epoch, [...this.#cuts, this.last]);
   }
 
-  /** Gives the piece of this chain that leads from one base, or the beginning, to another. */
+  /**
+   * Returns the part of this chain from one base backup (null for the beginning) to a later one.
+   */
   between(from: Base | null, to: Base): Chain {
     const [after, through] = [from?.epoch ?? 0, to.epoch];
     const cuts = this.#cuts.filter(({ about: { epoch } }) => epoch > after && epoch <= through);
     return new Chain(this.place, this.#files, from, cuts, to.cut);
   }
 
-  /** True if no signature covers the base's manifest, since the cluster has not archived up to it. */
+  /**
+   * Whether the chain starts at a base backup whose manifest no signature covers, because the
+   * cluster has not archived up to it.
+   */
   get hasUnsignedBase(): boolean {
     return this.base !== null && signedHash(this.base.epoch, this.#cuts) === undefined;
   }
 
-  /** Lists the files read so far in which notes were erased. No signature covers that they were. */
+  /**
+   * Paths of the files read so far from which texts of transfer notes were erased. No signature
+   * covers such an erasure.
+   */
   get rewritten(): string[] {
     return this.#cuts.flatMap((cut) => [...cut.rewritten].map((path) => `${cut.folder}/${path}`));
   }
@@ -122,22 +142,28 @@ export class Chain {
     return this.#cuts.length;
   }
 
-  /** The units are numbered from 1. */
+  /** The unit numbers, from 1, in a new array. */
   get units(): number[] {
     return this.last.about.units.map((_, i) => i + 1);
   }
 
-  /** Counts the records of all units after the base. */
+  /** Number of audit-log records in all units after the base backup. */
   get records(): number {
     return this.last.records - (this.base?.cut.records ?? 0);
   }
 
-  /** Yields a unit's files after the base, for a `ChainCheck`. */
+  /**
+   * Yields a unit's data after the base backup: each increment's metadata, then its blocks of
+   * records. Pass them to a `ChainVerifier`.
+   */
   partsOf(unit: number): AsyncGenerator<CutPart> {
     return partsOfCuts(this.#files, this.base?.cut, this.#cuts, unit);
   }
 
-  /** Yields a unit's blocks, and throws as soon as they are not what was signed. */
+  /**
+   * Yields a unit's blocks of audit-log records. Throws at the end of an increment whose records
+   * don't produce its Merkle root.
+   */
   async *blocksOf(unit: number): AsyncGenerator<BlockWithNotes> {
     const check = new ChainCheck(this.#hasher, unit);
     for await (const part of this.partsOf(unit)) {
@@ -147,13 +173,19 @@ export class Chain {
     check.finish();
   }
 
-  /** Reads the number of spare units from the slot map, which each unit's log begins with. */
+  /**
+   * Returns the number of spare (nearly empty) units, from the hash slot map in the base backup or
+   * at the start of unit 1's records.
+   */
   async spareUnits(): Promise<number> {
     const owners = this.base?.stateOf(1).slots ?? (await this.#firstSlots());
     return spareUnitsAmong(this.units.map((unit) => owners.filter((one) => one === unit).length));
   }
 
-  /** Only seals have a content besides, and a unit seals nothing before it has its slots. */
+  /**
+   * Returns the hash slot map in unit 1's records. It is the first attached content, because only
+   * seals have one too, and a unit seals nothing before it has its slots.
+   */
   async #firstSlots(): Promise<Uint16Array> {
     for await (const { contents } of this.blocksOf(1))
       if (contents.length > 0) return slotsAt(contents[0]!, 0);
@@ -161,8 +193,10 @@ export class Chain {
   }
 
   /**
-   * Lists the erasures of each unit's notes from the base on, so that going back in time brings no
-   * erased text back. A later cut may be the very one that is corrupt, so it only causes a warning.
+   * Returns, for each unit, the lists of erased transfer notes from the base backup on. Increments
+   * after the chain's end are included, so that a restore to an earlier time brings no erased text
+   * back. An unreadable later increment causes only a warning, because it may be the reason for
+   * going back.
    */
   async erasures(warn: (text: string) => void): Promise<Uint32Array[][]> {
     const all = this.units.map((): Uint32Array[] => []);
@@ -176,7 +210,7 @@ export class Chain {
       }
     };
     for (const cut of this.#cuts) await add(cut);
-    // Such a cut, and all before it, were made before there was any note.
+    // A cut in the first format predates transfer notes, and so do all cuts before it.
     if (this.last.about.format === BackupFormat.first) return all;
     const { cluster, epoch } = this.last.about;
     for await (const named of this.place.folders.finished(
@@ -184,7 +218,8 @@ export class Chain {
     )) {
       try {
         const cut = await Cut.read(this.#files, named);
-        // A restored or promoted cluster continues from the base of the former one.
+        // A restored or promoted cluster continues from its predecessor's base, so a chain of only
+        // a base may precede its cuts.
         if (cut.about.cluster !== cluster && this.#cuts.length > 0)
           throw new Error('of another cluster');
         await cut.verifyManifest(cut.texts.policy, this.place.policy);
@@ -199,7 +234,10 @@ export class Chain {
     return all;
   }
 
-  /** Gives what each unit knew of crossings at the last cut. */
+  /**
+   * Returns each unit's state of cross-unit transfers (channels, open crossings and decisions) at
+   * an increment, by default the last.
+   */
   async crossings(cut = this.last): Promise<CrossingRows[]> {
     const all: CrossingRows[] = [];
     for (const unit of this.units) {
@@ -209,13 +247,16 @@ export class Chain {
     return all;
   }
 
-  /** Gives null for a cut that was made by, or of, a release up to 0.2.0. */
+  /**
+   * Returns the cluster's settings stored with an increment, or null if the backup job or the
+   * cluster was of release 0.2.0 or older.
+   */
   async settings(cut = this.last): Promise<CutSettings | null> {
     if (!cut.files.has(CutFile.settings)) return null;
     return parseSettings(cut.folder, await cut.get(this.#files, CutFile.settings));
   }
 
-  /** Reads and checks every file of every cut. */
+  /** Reads and verifies every file of every increment in the chain. */
   async verify(onProgress: (done: number, total: number) => void): Promise<void> {
     for (const cut of this.#cuts) {
       await this.crossings(cut);
@@ -231,7 +272,10 @@ export class Chain {
     }
   }
 
-  /** A restore does not use the index, but the next run does. */
+  /**
+   * Checks an encrypted increment's plaintext index.json against the increment. A restore does not
+   * use the index, but the next backup run does.
+   */
   async #verifyIndex(cut: Cut): Promise<void> {
     const bytes = await getFile(this.place.store, `${cut.folder}/${INDEX_FILE}`);
     if (bytes.equals(encodeIndex(cut, parseIndex(cut.folder, bytes).readers))) return;

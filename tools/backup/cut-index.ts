@@ -3,24 +3,37 @@ import { CutFile } from '../../ledger/backup/cut.ts';
 import { parseJson } from '../../server/core/json-text.ts';
 import { changed, foreign } from './errors.ts';
 
-/** This is the only file of an encrypted cut that is in the clear. It is written last. */
+/**
+ * The only plaintext file of an encrypted backup increment. It is written last, and lets the next
+ * run continue without a secret key.
+ */
 export const INDEX_FILE = 'index.json';
 export const ENCRYPTED_ENDING = '.age';
 const FORMAT = 2;
-/** The manifest of a cut with so many files would be too large as well. */
+/**
+ * Limit on the number of JSON values in index.json. An increment with more files would exceed the
+ * manifest's size limit too.
+ */
 const VALUES_MAX = 1_000_000;
 
-/** A run needs to know no more of the cut before its own. The roots are hashes of salted records. */
+/**
+ * Where a backup increment (cut) ends: the size and Merkle root of each unit's audit log. It is all
+ * that the next run needs, and safe in plaintext because the records are salted.
+ */
 export interface CutEnd {
   readonly cluster: string;
   readonly epoch: number;
   readonly units: readonly { readonly size: number; readonly root: string }[];
 }
 
+/** The content of index.json, the plaintext summary of an encrypted backup increment (cut). */
 export interface CutIndex extends CutEnd {
-  /** These recipients can decrypt this cut and all before it. */
+  /** The public keys (recipients) that can decrypt this increment and all earlier ones. */
   readonly readers: readonly string[];
-  /** Hashes are left out, because a small file could be guessed from its hash. */
+  /**
+   * Paths of the increment's files. Their hashes are left out, because a small file could be
+   * guessed from its hash.
+   */
   readonly files: readonly string[];
 }
 
@@ -45,7 +58,10 @@ export function encodeIndex(
   return Buffer.from(`${JSON.stringify(index, null, 2)}\n`);
 }
 
-/** Throws `backup_foreign` for the index of a later release, and `backup_changed` for nonsense. */
+/**
+ * Parses an encrypted increment's index.json. Throws `backup_foreign` for a later release's format,
+ * and `backup_changed` if it is malformed.
+ */
 export function parseIndex(folder: string, bytes: Buffer): CutIndex {
   let value: { format?: unknown } | null;
   try {

@@ -3,7 +3,10 @@ import { type CutSettings, cutSettingsSchema } from '../../server/audit/export/c
 import { parseJson } from '../../server/core/json-text.ts';
 import { changed } from './errors.ts';
 
-/** Throws `backup_changed` for nonsense. */
+/**
+ * Parses the cluster settings stored with a backup increment. Throws `backup_changed` if they are
+ * malformed.
+ */
 export function parseSettings(folder: string, bytes: Uint8Array): CutSettings {
   try {
     return cutSettingsSchema.parse(parseJson(Buffer.from(bytes).toString()));

@@ -20,18 +20,26 @@ import { type NamedCut, nameOf } from './cuts.ts';
 import { changed, cutShort, foreign, notByPolicy } from './errors.ts';
 import { isRewritten } from './rewritten.ts';
 
-/** This leaves room for as many units, ledgers and grants as a cluster can have. */
+/**
+ * Limit on the number of JSON values in cut.json. Enough for as many units, ledgers and grants as a
+ * cluster can have.
+ */
 const ABOUT_VALUES_MAX = 2_000_000;
 
-/** The small files of a cut, which say what all others must be. */
+/**
+ * The metadata files of a backup increment (cut), against which all its other files are verified.
+ */
 export type CutTexts = Readonly<Record<'about' | 'checkpoint' | 'policy' | 'manifest', Uint8Array>>;
 
-/** Gives what a manifest says of a file, before its path. */
+/** Returns a file's SHA-256 and size, as a manifest line has them before the path. */
 export function fingerprintOf(bytes: Uint8Array): string {
   return `${hash('sha256', bytes)} ${bytes.length}`;
 }
 
-/** Throws `backup_foreign` for the cut of a later release, and `backup_changed` for nonsense. */
+/**
+ * Parses cut.json, a backup increment's metadata. Throws `backup_foreign` for a later release's
+ * format, and `backup_changed` if it is malformed.
+ */
 export function parseAbout(folder: string, bytes: Uint8Array): CutAbout {
   let value: { format?: unknown } | null;
   try {
@@ -51,14 +59,23 @@ export function parseAbout(folder: string, bytes: Uint8Array): CutAbout {
   return data;
 }
 
-/** One cut of a backup, whose small files agree with each other. */
+/**
+ * One increment (cut) of a backup: the audit-log records of all units between two epochs. Its
+ * metadata files have been checked against its manifest; `verify` checks the signatures.
+ */
 export class Cut {
   readonly folder: string;
   readonly about: CutAbout;
   readonly texts: CutTexts;
-  /** Maps each path in the cut to its fingerprint. */
+  /**
+   * The manifest's entries: each file's path within the increment, and its hash and size
+   * (`fingerprintOf`).
+   */
   readonly files: ReadonlyMap<string, string>;
-  /** Of the files that `get` has read, these have lost texts of notes since they were signed. */
+  /**
+   * Paths of the files read by `get` that differ from the signed manifest because texts of transfer
+   * notes were erased from them.
+   */
   readonly rewritten = new Set<string>();
 
   static async read(store: Files, { folder }: NamedCut): Promise<Cut> {
@@ -71,7 +88,10 @@ export class Cut {
     });
   }
 
-  /** Throws `backup_changed` and `backup_foreign`. */
+  /**
+   * Checks the metadata files against the manifest and the folder's name. Throws `backup_changed`
+   * and `backup_foreign`.
+   */
   constructor(folder: string, texts: CutTexts) {
     this.folder = folder;
     this.texts = texts;
@@ -84,18 +104,27 @@ export class Cut {
     if (!folder.startsWith(`${name}-`)) throw changed(`${folder} holds the cut ${name}`);
   }
 
-  /** The logs of all units have so many records at this cut. */
+  /**
+   * Total number of records in all units' audit logs at the end of this increment, counted from the
+   * beginning.
+   */
   get records(): number {
     return this.about.units.reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Throws `backup_changed` unless the manifest lists the file with this fingerprint. */
+  /**
+   * Throws `backup_changed` unless the manifest lists the file with this fingerprint (hash and
+   * size).
+   */
   check(path: string, fingerprint: string): void {
     if (this.files.get(path) === fingerprint) return;
     throw changed(`${this.folder}/${path} is not as ${CutFile.manifest} lists it`);
   }
 
-  /** Reads a file, and checks it against the manifest. */
+  /**
+   * Reads one of the increment's files, and checks it against the manifest. A file of notes that an
+   * erasure rewrote is checked by its own checksum instead.
+   */
   async get(store: Files, path: string): Promise<Buffer> {
     const bytes = await getFile(store, `${this.folder}/${path}`);
     if (isRewritten(path, bytes)) this.rewritten.add(path);
@@ -103,13 +132,20 @@ export class Cut {
     return bytes;
   }
 
-  /** Checks the cut's checkpoint as `verifyRoots` does, and that its manifest is signed. */
+  /**
+   * Checks that the increment's Merkle roots and manifest are signed by the keys that it names, and
+   * also by those of the user's policy `trusted`, if given.
+   */
   async verify(outside: Uint8Array | null): Promise<void> {
     await verifyRoots(this.folder, this.about, this.texts, outside);
     await this.verifyManifest(this.texts.policy, outside);
   }
 
-  /** `own` is a policy out of the backup. Fails as `verifyRoots` does. */
+  /**
+   * Checks that the manifest is signed by a key of `stored`, a policy file from the backup (else
+   * `backup_changed`), and by one of `trusted`, the user's policy, if given (else
+   * `backup_unsigned`).
+   */
   verifyManifest(own: Uint8Array, outside: Uint8Array | null): Promise<void> {
     return signedBy(this.folder, own, outside, async ({ logs }) => {
       const keys = logs.filter(({ name }) => name === bundleName(this.about.cluster));
@@ -120,8 +156,9 @@ export class Cut {
 }
 
 /**
- * Checks that the units' roots are those of a signed checkpoint. The cut's own keys show damage
- * (`backup_changed`), and only a policy from outside shows forgery (`backup_unsigned`).
+ * Checks that a signed checkpoint covers the units' Merkle roots in a backup increment. The
+ * increment's own keys can only reveal corruption (`backup_changed`); forgery (`backup_unsigned`)
+ * takes `trusted`, a policy file from outside the backup.
  */
 export function verifyRoots(
   name: string,
@@ -158,7 +195,7 @@ async function signedBy(
   });
 }
 
-/** Maps each path that a manifest lists to its fingerprint. */
+/** Parses a manifest into a map from each path to its hash and size. */
 export function filesOf(manifest: Uint8Array): Map<string, string> {
   const [signed = ''] = Buffer.from(manifest).toString().split('\n\n', 1);
   const lines = signed.split('\n').slice(1);

@@ -3,15 +3,24 @@ import { CutFile } from '../../ledger/backup/cut.ts';
 import type { CutAbout } from '../../server/audit/export/cut-about.ts';
 import { INDEX_FILE } from './cut-index.ts';
 
-/** The name of a cut's folder tells this, so that a listing is enough to choose among cuts. */
+/**
+ * What the name of a backup folder says about its increment (cut) or base backup. A directory
+ * listing is thus enough to choose one.
+ */
 export interface NamedCut extends Pick<CutAbout, 'fromEpoch' | 'epoch' | 'time'> {
   readonly folder: string;
   readonly isEncrypted: boolean;
-  /** The folder has a base (base.ts) at this cut, and of the cut only the small files. */
+  /**
+   * Whether the folder holds a base backup at this cut. It then has the cut's metadata files, but
+   * not its records.
+   */
   readonly isBase: boolean;
 }
 
-/** A cut is wanted by its epoch, as the last one up to a time, or as the newest if this is null. */
+/**
+ * Selects a backup increment (cut): by its epoch, as the last one up to a time, or with null the
+ * newest.
+ */
 export type CutPoint = { readonly epoch: number } | { readonly timeNs: bigint } | null;
 
 const FOLDER =
@@ -28,23 +37,31 @@ export function nameOf({
 }
 
 /**
- * Runs that overlap may get the same cut from two servers, with other signatures. So each run has a
- * folder of its own. Releases that can't encrypt don't take the name of an encrypted cut for that of
- * a cut, so they refuse its place instead of adding plaintext to it. Nor do those without bases take
- * the name of a base for one. Of two bases at one cut, the later has the greater name.
+ * Returns a new folder name for a backup increment (cut) or base backup.
+ * - Each run gets a folder of its own, because overlapping runs may fetch one cut from two servers,
+ *   with different signatures.
+ * - Releases without encryption or bases don't recognize such names. They thus refuse an encrypted
+ *   backup instead of adding plaintext, and never mistake a base for a cut.
+ * - Of two bases at one cut, the later sorts last.
  */
 export function newFolderOf(about: CutAbout, isEncrypted: boolean, isBase = false): string {
   const kind = isBase ? `base-${Date.now().toString(16)}` : '';
   return `${nameOf(about)}-${kind}${randomBytes(4).toString('hex')}${isEncrypted ? '-encrypted' : ''}`;
 }
 
-/** Gives the file that a run writes when all others are stored and checked. */
+/**
+ * Returns the name of the file that marks a backup folder as finished. It is written after all
+ * others are stored and verified.
+ */
 export function lastFileOf({ isEncrypted, isBase }: NamedCut): string {
   if (isEncrypted) return INDEX_FILE;
   return isBase ? BASE_FILE : CutFile.manifest;
 }
 
-/** Gives the cuts and bases among the names in a place, oldest first. A base comes before its cut. */
+/**
+ * Parses the folder names of a backup, and returns its increments (cuts) and base backups, oldest
+ * first. A base sorts before the cut of its epoch.
+ */
 export function cutsNamed(names: readonly string[]): NamedCut[] {
   const cuts = names.flatMap((folder) => {
     const [, year, month, day, hour, minute, second, from, to, base, mark] =
@@ -60,6 +77,10 @@ export function cutsNamed(names: readonly string[]): NamedCut[] {
   );
 }
 
+/**
+ * Whether a backup increment matches `point`: it has exactly that epoch, or is no later than that
+ * time. All match null.
+ */
 export function isUpTo({ epoch, time }: NamedCut, point: CutPoint): boolean {
   if (point === null) return true;
   if ('epoch' in point) return epoch === point.epoch;

@@ -4,12 +4,15 @@ import { ENCRYPTED_ENDING, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { changed, cutShort, encrypted } from './errors.ts';
 import { type Identities, shortKey } from './keys.ts';
 
-/** age adds 16 bytes to each 64 KiB, and up to 2 KB for each recipient. */
+/**
+ * Allowance for the overhead of age encryption: 16 bytes per 64 KiB, and up to 2 KB per recipient.
+ */
 const AGE_BYTES_MAX = 1 << 20;
 
 /**
- * Gives the files of the encrypted cuts up to the one in `folder` under their plain names. Reading
- * throws `backup_encrypted`, `backup_changed` and `backup_cut_short`.
+ * Returns a view of an encrypted backup that decrypts its files, under their names without `.age`.
+ * The index in `folder` supplies the keys that error messages suggest. Reads throw
+ * `backup_encrypted`, `backup_changed` and `backup_cut_short`.
  */
 export function decrypting(store: Store, folder: string, identities?: Identities): Files {
   const locked = async (what: string) => {

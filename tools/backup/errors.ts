@@ -38,7 +38,10 @@ export function restoreFailed(what: string, cause: unknown): EvenkeelError {
   return new EvenkeelError('restore_failed', text, { cause });
 }
 
-/** The backup may well be sound, so this is no `backup_changed`. */
+/**
+ * Returns `backup_unsigned`, for signatures that don't satisfy the user's policy. It differs from
+ * `backup_changed` because the backup may be intact and the policy wrong.
+ */
 export function notByPolicy(what: string, cause: unknown): EvenkeelError {
   const text = `backup_unsigned: ${what} is not signed as the policy asks: ${(cause as Error).message}; use what 'evenkeel audit policy' printed for this cluster at the time of the cut. If you did, the cut is forged`;
   return new EvenkeelError('backup_unsigned', text, { cause });

@@ -18,30 +18,39 @@ import { Folders } from './folders.ts';
 import type { Identities } from './keys.ts';
 import { unpack } from './unpack.ts';
 
-/** The transfer was booked between `from` and `to`, if these are known. */
+/**
+ * A search for an archived transfer in a backup. `from` and `to`, unless null, bound the time of
+ * its booking.
+ */
 export interface TransferSearch extends Pick<BundleRequest, 'from' | 'to'> {
   readonly store: Store;
   readonly transfer: bigint;
   readonly identities?: Identities | undefined;
-  /** Is told before each block that is read. */
+  /**
+   * Called before each file of records is read, with the increment's number (from 1) among the
+   * `cuts` to be searched.
+   */
   readonly onProgress: (cut: number, cuts: number, path: string) => void;
 }
 
 interface Found extends ArchivedEntry {
-  /** This unit has the other side of the transfer, if it is not 0. */
+  /** The unit with the transfer's other side, or 0 if there is none to look for. */
   readonly otherUnit: number;
 }
 
 const DAY_MS = 86_400_000;
-/** An id that begins with an earlier time is taken for a counter. */
+/**
+ * Earliest plausible time (ms) in an id's high 48 bits. An id below it is assumed to be a counter.
+ */
 const ID_MS_MIN = Date.UTC(2020, 0);
 const { body } = AuditRecordWord;
 const RESOLVES = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer) << 16;
 
 /**
- * Gives the entries of a transfer, one for each of its units. It reads the likeliest cut first, and
- * none once it has them. The servers check the entries against their logs, so signatures are not
- * checked here. Throws `not_in_backup`, and what reading a cut throws.
+ * Searches a backup for a transfer, and returns its audit-log entries, one for each of its units.
+ * It reads the likeliest increment first, and stops once they are found. Signatures are not
+ * checked, because the servers verify the entries against their logs. Throws `not_in_backup`, and
+ * the errors of reading a backup.
  */
 export async function findInBackup(search: TransferSearch): Promise<ArchivedEntry[]> {
   const { store, transfer, identities } = search;
@@ -62,7 +71,7 @@ export async function findInBackup(search: TransferSearch): Promise<ArchivedEntr
     };
     const found = await searchIn(named);
     if (found === null) continue;
-    // A seal may fall between the two sides.
+    // The other side may be in an adjacent cut.
     const beside = all.filter(
       (one) => one.fromEpoch === named.epoch || one.epoch === named.fromEpoch,
     );
@@ -83,8 +92,9 @@ export async function findInBackup(search: TransferSearch): Promise<ArchivedEntr
 }
 
 /**
- * Without a period, an id that begins with a time stands for a day on either side of it. The cuts
- * nearest to that time come first, or else the newest.
+ * Returns the backup increments that may hold the transfer: those nearest to the time in its id
+ * first, or the newest first if it has none. Without `from` and `to`, such a time limits the search
+ * to 1 day on either side.
  */
 function likelyCuts(all: readonly NamedCut[], { transfer, from, to }: TransferSearch): NamedCut[] {
   const endsMs = new Map(all.map(({ epoch, time }) => [epoch, Date.parse(time)]));
@@ -113,7 +123,8 @@ async function findInUnit(
   told: (path: string) => void,
 ): Promise<Found | null> {
   const { saltKey, fromSize } = cut.about.units[unit - 1]!;
-  // `records` are the leaves from `first` on: the last block, and the beginning of its first tile.
+  // `records` holds the leaves from index `first` on: the last block read, and the earlier leaves
+  // of its first Merkle tile.
   let [first, records]: [number, Uint32Array] = [fromSize, new Uint32Array(0)];
   let [leaf, end] = [-1, fromSize];
   const tileOf = (index: number) => index - (index % TILE_HASHES);
@@ -135,7 +146,7 @@ async function findInUnit(
       index,
       records.subarray(at(index), at(index + 1)),
     );
-  // A tile that reaches beyond the cut holds a seal, and servers keep those.
+  // A tile that extends beyond the cut contains a seal, and servers keep such tiles themselves.
   const isWhole = first <= tileOf(leaf) && tileOf(leaf) + TILE_HASHES <= end;
   const length = isWhole ? TILE_HASHES : 0;
   const tile = Buffer.concat(Array.from({ length }, (_, i) => leafHash(entryAt(tileOf(leaf) + i))));
@@ -144,7 +155,10 @@ async function findInUnit(
   return { unit, leaf, entry: entryAt(leaf), tile, otherUnit: hasOther ? leg >>> 16 : 0 };
 }
 
-/** Holds and the far side of a post or void are not found by their ids, as in the books. */
+/**
+ * Whether the record at `at` is one by which this transfer is found. As in the books' id index,
+ * reservation rows and the credit side of a post or void don't count.
+ */
 function isOf(transfer: bigint, records: Uint32Array, at: number): boolean {
   const leg = records[at + AuditRecordWord.leg]! & 0xff;
   const isFound =

@@ -9,23 +9,26 @@ export interface ListedCut extends NamedCut {
 
 type Test = (cut: NamedCut) => boolean;
 
-/** `list` looks into this many folders at once. */
+/** Number of folders that `list` checks concurrently. */
 const LOOKS_AT_ONCE = 32;
 
 /**
- * The cuts and bases in a place. A backup may have a million of them, so only their names are listed,
- * and a folder is looked into when it is needed.
+ * The folders of a backup's increments (cuts) and base backups. There may be a million, so only
+ * their names are listed, and a folder is opened when it is needed.
  */
 export class Folders {
-  /** These are in the order of `cutsNamed`, whether they are finished or not. */
+  /**
+   * All folders, finished or not, oldest first. A base backup comes before the increment of its
+   * epoch.
+   */
   readonly all: readonly NamedCut[];
   readonly #store: Store;
   readonly #isTrusted: Test;
   readonly #finished = new Map<NamedCut, boolean>();
 
   /**
-   * Cuts that pass `isTrusted` count as finished without a look. Throws `backup_foreign` if the place
-   * holds other things instead of a backup.
+   * Lists a backup's folders. Those that pass `isTrusted` count as finished without being opened.
+   * Throws `backup_foreign` if the store holds other files and no backup.
    */
   static async of(store: Store, isTrusted: Test = () => false): Promise<Folders> {
     const all = cutsNamed(await store.names(''));
@@ -41,7 +44,7 @@ export class Folders {
     this.#isTrusted = isTrusted;
   }
 
-  /** A run that broke off has not written the cut's last file. */
+  /** Whether the folder has its last file, which an interrupted or ongoing run has not written. */
   async isFinished(cut: NamedCut): Promise<boolean> {
     if (this.#isTrusted(cut)) return true;
     if (!this.#finished.has(cut)) {
@@ -51,7 +54,10 @@ export class Folders {
     return this.#finished.get(cut)!;
   }
 
-  /** Looks into every folder. */
+  /**
+   * Returns all folders by epoch, each with whether it is finished. Costs one store request per
+   * folder.
+   */
   async list(): Promise<ListedCut[]> {
     const listed: ListedCut[] = [];
     const look = async (cut: NamedCut) => ({ ...cut, isFinished: await this.isFinished(cut) });
@@ -65,13 +71,15 @@ export class Folders {
     for (const cut of this.all.filter(test)) if (await this.isFinished(cut)) yield cut;
   }
 
-  /** Gives the newest finished folder that passes the test. */
+  /** Returns the newest finished folder that passes the test. */
   async findLast(test: Test): Promise<NamedCut | undefined> {
     for (const cut of this.all.filter(test).reverse()) if (await this.isFinished(cut)) return cut;
     return undefined;
   }
 
-  /** A run may be under way after this cut. Throws `no_cut`. */
+  /**
+   * Returns the newest finished increment (cut) or base backup. Throws `no_cut` if there is none.
+   */
   async newest(): Promise<NamedCut> {
     const cut = await this.findLast(() => true);
     if (cut === undefined) throw noCut(this.#store, undefined);
@@ -79,8 +87,9 @@ export class Folders {
   }
 
   /**
-   * A base stands in for its cut once that is gone. Throws `no_cut`, or `backup_cut_short` if the wanted
-   * cut is not whole. Nobody must get older books than were asked for without knowing it.
+   * Returns the increment (cut) that `point` selects, or its base backup if the increment was
+   * deleted. Throws `no_cut`, or `backup_cut_short` if it is unfinished: it never falls back
+   * silently to older books.
    */
   async choose(point: CutPoint): Promise<NamedCut> {
     const wanted = this.all.findLast((one) => !one.isBase && isUpTo(one, point));
@@ -99,11 +108,12 @@ export class Folders {
   }
 
   /**
-   * Yields the finished cuts and bases that lead to this one, newest first, back to the epoch `from` or
-   * to a gap. Runs that overlapped have left branches, of which one is enough.
+   * Yields `last` and the finished increments (cuts) and base backups that lead to it, newest
+   * first, back to epoch `from` or to a gap. Where overlapping runs have left branches, it follows
+   * one.
    */
   async *lineTo(last: NamedCut, from = 0): AsyncGenerator<NamedCut> {
-    // The cut that was yielded last ends at `end`, and continues from `start`.
+    // The last cut yielded covers the epochs from `start` to `end`.
     let [start, end] = [last.epoch, Number.POSITIVE_INFINITY];
     for (let i = this.all.length - 1; i >= 0; i -= 1) {
       const one = this.all[i]!;
@@ -119,7 +129,10 @@ export class Folders {
     }
   }
 
-  /** Gives the newest of `lineTo` that passes the test. */
+  /**
+   * Returns the newest folder that passes the test, among `last` and the finished folders that lead
+   * to it.
+   */
   async findOnLine(last: NamedCut, test: Test): Promise<NamedCut | undefined> {
     const oldest = this.all.find(test);
     if (oldest === undefined) return undefined;
@@ -127,7 +140,10 @@ export class Folders {
     return undefined;
   }
 
-  /** Gives the cuts that lead from an epoch to this cut, oldest first. Throws `backup_cut_short` for a gap. */
+  /**
+   * Returns the increments (cuts) from epoch `from` up to `last`, oldest first. Throws
+   * `backup_cut_short` if one is missing.
+   */
   async chainTo(last: NamedCut, from = 0): Promise<NamedCut[]> {
     const line = (await Array.fromAsync(this.lineTo(last, from + 1))).reverse();
     const chain = line.filter(({ isBase }) => !isBase);
@@ -142,7 +158,10 @@ export class Folders {
   }
 }
 
-/** `first` is the oldest cut in the place. */
+/**
+ * Returns the error `no_cut`. `first` is the backup's oldest increment, or undefined if the store
+ * is empty.
+ */
 export function noCut(store: Store, first: NamedCut | undefined): EvenkeelError {
   const text =
     first === undefined

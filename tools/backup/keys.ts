@@ -1,31 +1,43 @@
-/** A key as the user gave it. Messages name its `source`, because the key may be secret. */
+/**
+ * An encryption key as the user gave it. Error messages name its `source`, because the key itself
+ * may be secret.
+ */
 export interface GivenKey {
   readonly key: string;
   readonly source: string;
 }
 
 /**
- * The public keys to which files are encrypted, in the format of age: the job needs no secret, and a
- * common tool can decrypt a backup. They come from the job's flags and never from the backup's
- * location, where an intruder could add one.
+ * The age public keys to which a backup is encrypted. The backup job thus needs no secret, and the
+ * common `age` tool can decrypt. The keys come from the job's flags, never from the backup itself,
+ * where an intruder could add one.
  */
 export interface Recipients {
   readonly keys: readonly string[];
   encrypt(bytes: Uint8Array): Promise<Uint8Array>;
 }
 
-/** The secret keys by which files are decrypted. */
+/** The age secret keys with which a backup is decrypted. */
 export interface Identities {
-  /** Gives null if the file is encrypted to none of them. Throws if it is corrupt. */
+  /**
+   * Decrypts a file. Returns null if it is encrypted to none of the keys, and throws if it is
+   * corrupt.
+   */
   decrypt(bytes: Uint8Array): Promise<Uint8Array | null>;
 }
 
 const X25519_LENGTH = 62;
 const POST_QUANTUM = 'age1pq1';
-/** The library also encrypts to keys in hardware, but a restore could not decrypt with these. */
+/**
+ * Form of a native age public key. The library also accepts hardware keys, but a restore could not
+ * decrypt with those.
+ */
 const RECIPIENT = /^age1(pq1)?[02-9ac-hj-np-z]+$/;
 
-/** Throws unless every key is one whose files `identitiesOf` can decrypt. */
+/**
+ * Parses the age public keys to encrypt to. Throws for a secret key, an unsupported kind, or a mix
+ * of post-quantum and classic keys.
+ */
 export async function recipientsOf(given: readonly GivenKey[]): Promise<Recipients> {
   const { Encrypter } = await import('age-encryption');
   const encrypter = new Encrypter();
@@ -47,7 +59,7 @@ export async function recipientsOf(given: readonly GivenKey[]): Promise<Recipien
   return { keys: [...keys], encrypt: (bytes) => encrypter.encrypt(bytes) };
 }
 
-/** Throws unless every key is a secret key of age. */
+/** Parses the age secret keys to decrypt with. Throws if one is invalid. */
 export async function identitiesOf(given: readonly GivenKey[]): Promise<Identities> {
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
@@ -65,12 +77,12 @@ export async function identitiesOf(given: readonly GivenKey[]): Promise<Identiti
   };
 }
 
-/** A post-quantum key has some 2,000 characters. */
+/** Shortens a public key for a message: a post-quantum key has about 2,000 characters. */
 export function shortKey(key: string): string {
   return key.length > X25519_LENGTH ? `${key.slice(0, X25519_LENGTH)}...` : key;
 }
 
-/** The library's errors repeat the key, so they are dropped. */
+/** Whether `add` succeeds. The library's error is dropped, because it quotes the key. */
 function isTaken(add: () => void): boolean {
   try {
     add();

@@ -6,31 +6,33 @@ import { cutShort, encrypted, otherRecipients, PUT_BACK } from './errors.ts';
 import { Folders } from './folders.ts';
 import { shortKey } from './keys.ts';
 
+/** Where the next backup run continues. */
 export interface LastCut {
   /**
-   * This is null if the backup has no whole cut yet. A base names no cluster, for a restored or
-   * promoted one continues from the base of the former.
+   * The end of the newest finished increment (cut), or null if there is none. For a base backup
+   * `cluster` is '', because a restored or promoted cluster may continue from its predecessor's
+   * base.
    */
   readonly before: (CutEnd & { readonly time: string }) | null;
-  /** These of the new cut's recipients can decrypt all earlier cuts too. */
+  /** The new increment's public keys (recipients) that can also decrypt all earlier increments. */
   readonly readers: readonly string[];
 }
 
 /**
- * Finds the cut from which a run goes on, and refuses a run that would spoil the backup.
- * `recipients` is empty for a run that does not encrypt.
- *
- * A backup may have 100,000 cuts, and the old ones may be archived. So only the last one is read,
- * and the names of the others show whether one is missing. `Chain.verify` checks their files.
+ * Finds the increment (cut) from which a backup run continues. Throws if the run would spoil the
+ * backup: it has a gap, or its encryption does not match. `recipients` is empty for a run that does
+ * not encrypt.
+ * A backup may have 100,000 increments, the old ones in cold storage, so only the last is read, and
+ * the names of the others show whether one is missing. `BackupChain.verify` checks their files.
  */
 export async function lastCut(store: Store, recipients: readonly string[]): Promise<LastCut> {
-  // Whatever removes files by their age takes the first cut first, and may leave its folder.
+  // Check the first cut's files: a cleanup by age deletes those first, and may leave the folder.
   const folders = await Folders.of(store, ({ isBase, fromEpoch }) => !isBase && fromEpoch > 0);
   assertSameKind(store, folders.all, recipients.length > 0);
   for (const last of folders.all.toReversed()) {
     const paths = await pathsIfFinished(store, last);
     if (paths === null) continue;
-    // Cuts before a base may be gone.
+    // Cuts before a base may have been deleted.
     if ((await folders.findOnLine(last, (one) => one.isBase)) === undefined)
       await folders.chainTo(last);
     const { folder, time, isBase } = last;
@@ -54,7 +56,10 @@ export async function lastCut(store: Store, recipients: readonly string[]): Prom
   return { before: null, readers: recipients };
 }
 
-/** Cuts that broke off count too, for they hold books as well. */
+/**
+ * Throws if a run would mix encrypted and plaintext increments. Unfinished increments count too,
+ * because they also hold records.
+ */
 function assertSameKind(store: Store, cuts: readonly NamedCut[], encrypts: boolean): void {
   if (cuts.every(({ isEncrypted }) => isEncrypted === encrypts)) return;
   if (encrypts) {
@@ -65,7 +70,11 @@ function assertSameKind(store: Store, cuts: readonly NamedCut[], encrypts: boole
   throw encrypted(what, 'give --recipient or --recipients-file');
 }
 
-/** The keys are never taken from the place: whoever may write there could add their own. */
+/**
+ * Returns the `recipients` that can also decrypt the earlier increments, and throws if there are
+ * none. Keys are never taken from the backup, because anyone who can write there could add their
+ * own.
+ */
 function commonReaders(
   store: Store,
   former: readonly string[],

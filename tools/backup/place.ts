@@ -8,7 +8,10 @@ import { baseDiffers, noBase, otherRecipients } from './errors.ts';
 import { Folders } from './folders.ts';
 import { type Identities, shortKey } from './keys.ts';
 
-/** What a backup's location holds, and the keys by which it is read and checked. */
+/**
+ * A backup opened for reading: its store and folders, the user's policy (the keys that must have
+ * signed it), and the secret keys that decrypt it.
+ */
 export class Place {
   readonly store: Store;
   readonly policy: Uint8Array | null;
@@ -35,13 +38,19 @@ export class Place {
     return isEncrypted ? decrypting(this.store, folder, this.#identities) : this.store;
   }
 
-  /** These recipients can decrypt this cut and all before it. */
+  /**
+   * Returns the public keys that can decrypt this increment and all earlier ones. Empty if it is
+   * not encrypted.
+   */
   async readersOf({ isEncrypted, folder }: NamedCut): Promise<readonly string[]> {
     if (!isEncrypted) return [];
     return parseIndex(folder, await getFile(this.store, `${folder}/${INDEX_FILE}`)).readers;
   }
 
-  /** Throws `other_recipients` unless all who can restore the backup could read a file for these keys. */
+  /**
+   * Throws `other_recipients` unless `keys` includes every public key that can now decrypt the
+   * whole backup. Call it before writing files for those keys.
+   */
   async assertAllRead(keys: readonly string[]): Promise<void> {
     const readers = await this.readersOf(await this.folders.newest());
     const left = readers.find((key) => !keys.includes(key));
@@ -52,7 +61,10 @@ export class Place {
       );
   }
 
-  /** Gives the epoch from which a chain to this cut starts (`ChainStart`). Throws `no_base`. */
+  /**
+   * Resolves a `ChainStart` to the epoch of the base backup from which the chain to `last` starts,
+   * or 0 for the beginning. `horizon` is the epoch of `last`'s archive horizon. Throws `no_base`.
+   */
   async epochOf(
     start: 'horizon' | 'first' | CutPoint,
     last: NamedCut,
@@ -68,7 +80,7 @@ export class Place {
     }
     if (start === 'horizon' && horizon !== undefined && (await this.hasBaseAt(horizon)))
       return horizon;
-    // Cuts are deleted from the oldest on, so one behind a gap shows that something is lost.
+    // Cuts are deleted oldest first, so a cut before a gap means that something was lost.
     const line = await Array.fromAsync(folders.lineTo(last));
     const reached = line.findLast(({ isBase }) => !isBase)?.fromEpoch ?? last.epoch;
     if (reached === 0) return 0;
@@ -85,8 +97,9 @@ export class Place {
   }
 
   /**
-   * Of the bases at an epoch, this gives the one that is the horizon of one of these cuts, or else the
-   * newest. Throws `base_differs`, and as `Base.read` does.
+   * Returns the base backup at an epoch: the one whose `hash` these increments have signed as their
+   * archive horizon, or else the newest. Throws `base_differs` if none matches, and the errors of
+   * reading a base.
    */
   async baseAt(epoch: number, cuts: readonly Cut[], hash = signedHash(epoch, cuts)): Promise<Base> {
     const all = await Array.fromAsync(
@@ -104,7 +117,10 @@ export class Place {
   }
 }
 
-/** A cut's signed manifest covers its horizon, and so the manifest of that base. */
+/**
+ * Returns the hash of the base backup at `epoch`, as signed by an increment whose archive horizon
+ * is at that epoch. Undefined if none of `cuts` has that horizon.
+ */
 export function signedHash(epoch: number, cuts: readonly Cut[]): string | undefined {
   const horizons = cuts.map(({ about }) => about.registry.horizon);
   return horizons.find((horizon) => horizon?.epoch === epoch)?.baseHash;

@@ -13,7 +13,10 @@ import { nameOf } from './cuts.ts';
 import { changed } from './errors.ts';
 import { unpack } from './unpack.ts';
 
-/** The files of one block, as they are stored. */
+/**
+ * The compressed files of one block of audit-log records in a backup: the records, and their
+ * transfer notes and erasures if any.
+ */
 export interface BlockFiles {
   readonly block: Uint8Array;
   readonly notes?: Uint8Array | undefined;
@@ -22,18 +25,27 @@ export interface BlockFiles {
 
 type CutSpan = Omit<CutAbout, 'registry'>;
 
-/** Each cut begins with its ends, and then come its blocks. */
+/**
+ * An item in the stream of a unit's backup data. Each increment (cut) begins with its metadata and
+ * the end of the previous one, and its blocks of records follow.
+ */
 export type CutPart =
   | { readonly about: CutSpan; readonly before: Pick<CutEnd, 'units'> | null }
   | BlockFiles;
 
-/** Holds the blocks of one unit in one cut against the roots of its audit log at both ends. */
+/**
+ * Verifies one unit's records in one backup increment (cut): appended to the audit log's Merkle
+ * tree at the increment's start, they must produce the root at its end.
+ */
 export class RecordsCheck {
   readonly #name: string;
   readonly #end: CutAbout['units'][number];
   readonly #frontier: Frontier;
 
-  /** `before` is the cut from which this one goes on. Throws `backup_changed` if it doesn't. */
+  /**
+   * `before` is the previous increment, or null for the first. Throws `backup_changed` unless this
+   * increment continues from it.
+   */
   constructor(hasher: Hasher, unit: number, about: CutSpan, before: Pick<CutEnd, 'units'> | null) {
     this.#name = `unit ${unit} of ${nameOf(about)}`;
     this.#end = about.units[unit - 1]!;
@@ -69,7 +81,10 @@ export class RecordsCheck {
   }
 }
 
-/** Yields a unit's files in the cuts after `start`, each as its manifest lists it. */
+/**
+ * Yields a unit's metadata and files for each backup increment in `chain`, which continues from
+ * `start`. Each file is checked against its manifest.
+ */
 export async function* partsOfCuts(
   store: Files,
   start: Cut | undefined,
@@ -91,7 +106,10 @@ export async function* partsOfCuts(
   }
 }
 
-/** Only `finish` shows that all blocks are what was signed: nothing made of them counts before. */
+/**
+ * Verifies a unit's records across consecutive backup increments against their Merkle roots.
+ * Nothing built from the records may be trusted until `finish` has returned.
+ */
 export class ChainCheck {
   readonly #hasher: Hasher;
   readonly #unit: number;

@@ -3,9 +3,12 @@ import { CUT_FILE_BYTES_MAX } from '../../ledger/backup/cut.ts';
 import { asWords } from '../../server/core/words.ts';
 import { changed } from './errors.ts';
 
-/** Gives the words of a block, or of crossings. Throws `backup_changed`, with `name` in its text. */
+/**
+ * Decompresses a Zstandard file of a backup into 32-bit words. Throws `backup_changed`, with `name`
+ * in the message.
+ */
 export function unpack(name: string, bytes: Uint8Array): Uint32Array {
-  // The default of 16 KiB takes hundreds of calls for a block, and then a copy of it all.
+  // The default of 16 KiB would take hundreds of calls for a block, and then a copy to join them.
   const chunkSize = Math.min(CUT_FILE_BYTES_MAX, 1_024 + 8 * bytes.length);
   try {
     return asWords(zstdDecompressSync(bytes, { maxOutputLength: CUT_FILE_BYTES_MAX, chunkSize }));

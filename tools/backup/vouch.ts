@@ -14,9 +14,9 @@ import type { Place } from './place.ts';
 import { ChainCheck, partsOfCuts } from './unit-records.ts';
 
 /**
- * Checks a cut as `Cut.verify` does. But a policy of today does not name the servers that cosigned an
- * old cut, if they have left or lost their disks since. A later cut then vouches for the old one's
- * roots, since its own cover all earlier records.
+ * Checks a backup increment's signatures against the user's policy. Today's policy may not name the
+ * servers that cosigned an old increment, if they have since left or lost their disks. A later
+ * increment then vouches for it, because its Merkle roots cover all earlier records.
  */
 export async function verifyInPlace(place: Place, files: Files, cut: Cut): Promise<void> {
   await cut.verifyManifest(cut.texts.policy, place.policy);
@@ -28,7 +28,10 @@ export async function verifyInPlace(place: Place, files: Files, cut: Cut): Promi
   }
 }
 
-/** Follows the records from a cut to the first later one that satisfies the policy. */
+/**
+ * Whether the records after `cut` lead to the Merkle roots of the first later increment that
+ * satisfies the user's policy.
+ */
 async function isVouchedFor(place: Place, files: Files, cut: Cut): Promise<boolean> {
   const { cluster, epoch, units } = cut.about;
   const later: Cut[] = [];
@@ -47,7 +50,8 @@ async function isVouchedFor(place: Place, files: Files, cut: Cut): Promise<boole
           if (block !== null) seal ??= firstSealIn(block.records);
         }
         check.finish();
-        // Any beginning of the true records leads there. The next seal says which one is this epoch's.
+        // Any prefix of the true records leads to those roots. The next seal says which prefix
+        // belongs to this epoch.
         if (seal?.[SealBodyWord.after] !== epoch) return false;
         if (readSafeU64(seal, SealBodyWord.sealBefore) !== size) return false;
       }
@@ -60,7 +64,7 @@ async function isVouchedFor(place: Place, files: Files, cut: Cut): Promise<boole
   return false;
 }
 
-/** Gives the body of the record. */
+/** Returns the body of the first seal (balance snapshot) among these audit-log records, if any. */
 function firstSealIn(records: Uint32Array): Uint32Array | undefined {
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
     if (kindAt(records, at) === RECORD_KIND.seal)

@@ -16,14 +16,18 @@ import { unpack } from '../unpack.ts';
 import { BaseWriter, type Listeners } from './write.ts';
 
 export interface CopyOptions extends Listeners {
-  /** This reaches the cluster that will back up to the new place, if the user has named it. */
+  /**
+   * Reaches the cluster that will back up to the new location, to learn of recently erased notes.
+   * Undefined if the user named no cluster.
+   */
   readonly ask?: AskForCut | undefined;
 }
 
 /**
- * Begins a new place with the base of a chain, and leaves out the texts that its cuts or the cluster
- * have erased. Throws `no_base`, `backup_foreign` for a place with cuts or a cluster with other books,
- * and as the chain and `ask` do.
+ * Starts a new backup in `store` with a copy of the chain's base backup. Texts of transfer notes
+ * that later increments or the cluster have erased are left out.
+ * Throws `no_base`, `backup_foreign` (the store already has increments, or the cluster has other
+ * books), and the errors of reading the chain and of `ask`.
  */
 export async function copyBase(
   chain: Chain,
@@ -70,7 +74,10 @@ async function hasTexts(base: Base): Promise<boolean> {
   return false;
 }
 
-/** Gives each unit's erasures that the old place, which ends with the cut `last`, can't know. */
+/**
+ * Asks the cluster for each unit's note erasures after `last`, the old backup's final increment.
+ * Without a cluster it warns, and returns none.
+ */
 async function laterErasures(
   base: Base,
   last: Cut,
@@ -91,7 +98,10 @@ async function laterErasures(
   }
 }
 
-/** Asks for the cut that would follow this one, and keeps only its lists of erasures. */
+/**
+ * Requests the backup increment that would follow this one, and returns only each unit's lists of
+ * note erasures.
+ */
 async function erasuresAfter(
   { about }: Cut,
   clusterId: string,

@@ -34,28 +34,38 @@ import { buildUnits, inWorkFolder } from '../replay/threads.ts';
 import type { BuiltUnit } from '../replay/unit.ts';
 import { BaseWriter, type Listeners } from './write.ts';
 
+/**
+ * A rule for the transfers (by account and code) that archiving keeps on the servers, without its
+ * start time.
+ */
 export type Kept = Omit<KeepRule, 'since'>;
 
 export interface BaseOptions extends Listeners {
-  /** The base is made at the last cut up to this point. */
+  /** Selects the increment at which the base backup is made: the last one up to this point. */
   readonly before: CutPoint;
-  /** It is made from this base. With null one is chosen. */
+  /** Selects the earlier base backup to build from. With null it is chosen automatically. */
   readonly from: CutPoint;
-  /** These rules are added to those of the base before. */
+  /**
+   * Rules for transfers that archiving must keep, in addition to those of the previous base backup.
+   */
   readonly rules: readonly Kept[];
-  /** No further ids are retired. */
+  /**
+   * Whether the ids of archived transfers stay in the id index, instead of being retired (dropped,
+   * and their range refused).
+   */
   readonly keepsIds: boolean;
   readonly recipients?: Recipients | undefined;
 }
 
 const DAY_MS = 86_400_000;
 const NS_PER_MS = 1_000_000n;
-/** A file ends once it has so many bytes, before compression. */
+/** Uncompressed size at which a base backup's file is ended. */
 const FILE_BYTES = 8 << 20;
 
 /**
- * Adds a base to a backup, from its cuts alone. Throws `no_cut`, `ids_not_timed` and `too_many_rules`,
- * and as a chain and a restore do.
+ * Adds a base backup to a backup by replaying its increments, without contacting the cluster.
+ * Throws `no_cut`, `ids_not_timed`, `too_many_rules`, and the errors of reading and restoring a
+ * backup.
  */
 export async function makeBase(place: Place, options: BaseOptions): Promise<Base> {
   const { recipients, onProgress } = options;
@@ -108,8 +118,9 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
 }
 
 /**
- * A base starts from the one before. But if the cluster has not adopted that one, and it has dropped
- * what is now to be kept, the base starts where a restore would.
+ * Chooses the chain of increments from which a new base backup is built. Normally it starts at the
+ * previous base. If the cluster has not adopted that base, and it has dropped something that must
+ * now be kept, the chain starts where a restore would.
  */
 async function startOf(
   place: Place,
@@ -167,7 +178,10 @@ async function planOf(
   return { epoch, time: horizonTimeOf(chain.last), idsFromMs, idsToMs, rules };
 }
 
-/** Gives `latest` if there is no account. */
+/**
+ * Returns the creation time (ms) of the first account in the chain's records, or `latest` if there
+ * is none.
+ */
 async function firstAccountMs(chain: Chain, latest: number): Promise<number> {
   const firstIn = async (unit: number): Promise<number> => {
     for await (const { records } of chain.blocksOf(unit)) {
@@ -185,7 +199,10 @@ async function firstAccountMs(chain: Chain, latest: number): Promise<number> {
   return first;
 }
 
-/** Retiring saves nothing then, and would still refuse the random ids that fall into its range. */
+/**
+ * Throws `ids_not_timed` if most transfer ids don't begin with their time. Retiring a time range of
+ * ids would then save little, and would refuse new random ids that fall into it.
+ */
 function assertTimedIds(built: readonly BuiltUnit[]): void {
   const ids = built.reduce((sum, unit) => sum + unit.ids, 0);
   const others = built.reduce((sum, unit) => sum + unit.untimedIds, 0);

@@ -7,7 +7,10 @@ import { foreign, noBase } from '../errors.ts';
 import { noCut } from '../folders.ts';
 import type { Place } from '../place.ts';
 
-/** What a cluster says of itself and of its present horizon, whose epoch is 0 if it has none. */
+/**
+ * What a cluster reports about its archiving: its id, the minimum age of what it archives, and its
+ * current archive horizon (`epoch` is 0 if it has none).
+ */
 export interface ArchivingCluster {
   readonly clusterId: string;
   readonly minimumDays: number;
@@ -17,9 +20,10 @@ export interface ArchivingCluster {
 }
 
 /**
- * Gives the base at the last cut up to a point, without verifying it. Throws `horizon_too_near`,
- * `backup_foreign`, `horizon_beyond_backup`, `horizon_goes_back`, `no_cut`, and `no_base` with a command
- * that has these `flags`.
+ * Returns the base backup up to which the cluster would archive: the one at the last increment up
+ * to `point`. It is not verified.
+ * Throws `horizon_too_near`, `backup_foreign`, `horizon_beyond_backup`, `horizon_goes_back`,
+ * `no_cut`, and `no_base`, whose message suggests a command with these `flags`.
  */
 export async function baseToArchive(
   place: Place,
@@ -41,12 +45,12 @@ export async function baseToArchive(
     const text = `${store.name} ends with the cut of ${newest.time}, epoch ${newest.epoch}; run 'evenkeel backup' first, or give an earlier date`;
     throw refused('horizon_beyond_backup', text);
   }
-  // The cuts behind the horizon may have been deleted.
+  // Check this first: the cuts before the horizon may have been deleted.
   if (isEpoch ? point.epoch < cluster.epoch : ms < cluster.timeMs) {
     const text = `the horizon is at ${new Date(cluster.timeMs).toISOString()}, epoch ${cluster.epoch}, and only moves forward; give a later date`;
     throw refused('horizon_goes_back', text);
   }
-  // Runs that overlapped leave cuts from which none continues, and these get no base.
+  // Overlapping runs leave dead-end cuts, which get no base.
   const cut = await folders.findOnLine(newest, (one) => isUpTo(one, point));
   if (cut === undefined) throw noCut(store, folders.all[0]);
   const { epoch, time } = cut;

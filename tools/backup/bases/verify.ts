@@ -16,8 +16,9 @@ import { buildUnits, inWorkFolder } from '../replay/threads.ts';
 type OnProgress = (done: number, total: number) => void;
 
 /**
- * Checks each base along a chain against its seal. `isDeep` also makes each anew and compares, unless
- * the chain lacks the cuts before it. Gives their numbers, and throws `base_differs`.
+ * Checks each base backup along a chain against its signed seal (balance snapshot). With `isDeep`
+ * it also rebuilds each from the records and compares, unless the chain is missing the increments
+ * before it. Returns how many were checked and rebuilt. Throws `base_differs`.
  */
 export async function verifyBases(
   chain: Chain,
@@ -44,9 +45,10 @@ export async function verifyBases(
 }
 
 /**
- * Checks a base and all records between the cluster's present horizon and it, and gives their number.
- * To adopt a base is to sign it, so `isDeep` makes it anew from the one that is signed. Throws
- * `base_differs`, and as a chain does.
+ * Verifies a base backup, and all records between the cluster's `current` archive horizon and it,
+ * before the cluster archives up to it. Returns the number of records. Adopting a base signs it, so
+ * `isDeep` also rebuilds it from the last signed base and compares.
+ * Throws `base_differs`, and the errors of reading a backup.
  */
 export async function verifyToArchive(
   place: Place,
@@ -64,7 +66,7 @@ export async function verifyToArchive(
     present,
   );
   await place.baseAt(base.epoch, [chain.last], base.horizon.baseHash);
-  // The base's cut has the roots of the chain's last one, which the policy covers.
+  // The base's cut has the same roots as the chain's last cut, which the policy covers.
   await base.cut.verify(null);
   await base.cut.verifyManifest(base.cut.texts.policy, place.policy);
   await chain.verify(onProgress);
@@ -73,7 +75,10 @@ export async function verifyToArchive(
   return chain.records;
 }
 
-/** Checks the chain's base, and gives the folders that nothing from it on needs, oldest first. */
+/**
+ * Verifies the chain's base backup, and returns the older folders, oldest first. They can be
+ * deleted, because nothing from that base on needs them.
+ */
 export async function foldersBefore(chain: Chain, onProgress: OnProgress): Promise<string[]> {
   const { base, place, last } = chain;
   if (base === null) return [];
@@ -115,7 +120,10 @@ async function remake(chain: Chain, base: Base, onProgress: OnProgress): Promise
   });
 }
 
-/** Hashes a snapshot, whatever the sizes of its chunks, the order of its ids, and its erased texts. */
+/**
+ * Hashes a snapshot of a unit's books so that two can be compared. Chunk sizes, the order of ids
+ * and the texts of transfer notes don't affect the result.
+ */
 class Digest {
   readonly #state: string;
   readonly #tables = new Map<number, Hash>();

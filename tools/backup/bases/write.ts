@@ -8,7 +8,9 @@ import { ENCRYPTED_ENDING, encodeIndex, INDEX_FILE } from '../cut-index.ts';
 import { BASE_FILE, newFolderOf } from '../cuts.ts';
 import type { Recipients } from '../keys.ts';
 
-/** Writes the folder of a base, which counts only once `finish` has written its last file. */
+/**
+ * Writes the folder of a base backup, which counts only once `finish` has written its last file.
+ */
 export class BaseWriter {
   readonly folder: string;
   readonly #store: Store;
@@ -23,7 +25,10 @@ export class BaseWriter {
     this.#recipients = recipients;
   }
 
-  /** Makes the folder, by which an erasure in the backup knows of this run. */
+  /**
+   * Creates the folder by writing its first file, so that a concurrent erasure of notes in the
+   * backup notices this run.
+   */
   begin(): Promise<void> {
     return this.#put(CutFile.manifest, this.#cut.texts.manifest);
   }
@@ -32,7 +37,10 @@ export class BaseWriter {
     return this.#put(chunksFile(unit, number), zstdCompressSync(encodeChunks(chunks)));
   }
 
-  /** `files` has the cut, and `readers` are those of `LastCut`. */
+  /**
+   * Copies the increment's metadata files from `files`, and writes base.json and, if encrypted, the
+   * index. `readers` are the public keys that can decrypt the whole backup.
+   */
   async finish(files: Files, manifest: Uint8Array, readers: readonly string[]): Promise<void> {
     const cut = this.#cut;
     for (const path of cut.files.keys()) {
@@ -52,7 +60,7 @@ export class BaseWriter {
 }
 
 export interface Listeners {
-  /** This may throw, which ends the work. */
+  /** Progress callback. It may throw to cancel the work. */
   readonly onProgress: (done: number, total: number) => void;
   readonly onWarning: (text: string) => void;
 }

@@ -21,8 +21,9 @@ import { changed } from '../errors.ts';
 import { filesIn, type Scope } from './files.ts';
 
 /**
- * Gives these ids, and then those of the other transfers that store their notes. The cluster can't find
- * these once it has archived their rows. Fails as `filesIn` does.
+ * Returns `ids`, followed by the ids of other transfers that store the same notes, such as the
+ * linked transfers of a loan order. It scans the backup, because the cluster can't find archived
+ * transfers.
  */
 export async function withCopies(scope: Scope, ids: readonly bigint[]): Promise<bigint[]> {
   const own = await recordsNaming(scope, ids);
@@ -40,7 +41,7 @@ export async function withCopies(scope: Scope, ids: readonly bigint[]): Promise<
   return [...new Set([...ids, ...(await copiesIn(source, ids)).flatMap((copies) => copies.ids)])];
 }
 
-/** Gives those of the ids that the backup has in the allowed ledgers. */
+/** Returns those of `ids` whose transfers are in the backup, in the allowed ledgers. */
 export async function idsIn(scope: Scope, ids: readonly bigint[]): Promise<bigint[]> {
   const records = ids.length === 0 ? [] : await recordsNaming(scope, ids);
   return ids.filter((id) => records.some((one) => fieldsOf(one).id === id));
@@ -54,7 +55,10 @@ function isMemberOf(head: Uint32Array, record: Uint32Array): boolean {
   );
 }
 
-/** Gives the transfers that have one of these ids, or name it as their order. */
+/**
+ * Scans the backup for the transfers in allowed ledgers that have one of these ids, or belong to a
+ * loan order with one.
+ */
 async function recordsNaming(scope: Scope, ids: readonly bigint[]): Promise<Uint32Array[]> {
   const isNamed = idTest(ids);
   const found: Uint32Array[] = [];
@@ -67,7 +71,10 @@ async function recordsNaming(scope: Scope, ids: readonly bigint[]): Promise<Uint
   return found.filter((one) => scope.isAllowed(one[TransferWord.ledger]!));
 }
 
-/** Most ids fail by their lowest word, which spares making a bigint of each. */
+/**
+ * Returns a fast test of whether the 128-bit id at `at` is one of `ids`. It compares the lowest
+ * word first, to avoid making a bigint of each.
+ */
 export function idTest(ids: readonly bigint[]): (words: Uint32Array, at: number) => boolean {
   const [all, lows] = [new Set(ids), new Set(ids.map((id) => Number(BigInt.asUintN(32, id))))];
   return (words, at) => lows.has(words[at]!) && all.has(toBigInt(words, at));

@@ -9,14 +9,19 @@ import { encodeRewritten } from '../rewritten.ts';
 import { idTest } from './copies.ts';
 import { filesIn, type Scope } from './files.ts';
 
-/** A writer that was killed may have left such a file in a folder, with any part of its texts. */
+/**
+ * Matches the temporary files that a killed writer may have left, which can contain texts of
+ * transfer notes.
+ */
 const DRAFT = /\/(notes|books)-[^/]*\.tmp$/;
 
 /**
- * Takes the texts of these transfers' notes out of all cuts and bases, and gives the ids that had one.
- * No transfer has one of the ids `unbooked`, but a cut has the note of one that was open then and refused later.
- * Each file is replaced in one step and is valid by itself, so a run that was killed is simply repeated.
- * The recipients must have passed `Place.assertAllRead`. Fails as `filesIn` does.
+ * Erases the texts of these transfers' notes from all increments and base backups, and returns the
+ * ids that had one. `unbooked` are ids without a transfer: an increment can still have the note of
+ * one that was in flight then, and refused later.
+ * Each file is replaced atomically and is valid by itself, so a killed run can simply be repeated.
+ * `recipients` must have passed `Backup.assertRecipients`. Throws `backup_foreign`, and the errors
+ * of reading a backup.
  */
 export async function eraseInBackup(
   scope: Scope,
@@ -29,7 +34,8 @@ export async function eraseInBackup(
   const erased: bigint[] = [];
   const isGone = (note: Uint32Array): boolean => {
     if (isErased(note, 0) || !isNamed(note, NoteWord.id)) return false;
-    // A post or void may have been sent without a ledger. That of a booked one has been checked.
+    // A post or void may have been sent with ledger 0. If it was booked, its ledger has been
+    // checked already.
     const isChecked = note[NoteWord.ledger] === 0 && isBooked(note, NoteWord.id);
     if (!isChecked && !scope.isAllowed(note[NoteWord.ledger]!)) return false;
     erased.push(toBigInt(note, NoteWord.id));

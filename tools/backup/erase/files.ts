@@ -5,19 +5,23 @@ import { foreign } from '../errors.ts';
 import type { Place } from '../place.ts';
 import { unpack } from '../unpack.ts';
 
-/** Says where notes are to be erased. */
+/** The backup, clusters and ledgers in which transfer notes may be erased. */
 export interface Scope {
   readonly place: Place;
-  /** Another cluster may have used the same ids, so each cut must be of one of these. */
+  /**
+   * The clusters that the backup's increments may belong to. Any other is refused, because it may
+   * have used the same transfer ids.
+   */
   readonly clusterIds: readonly string[];
   readonly isAllowed: (ledger: number) => boolean;
-  /** Is told of each folder, and may throw, which ends the work. */
+  /** Progress callback, called before each folder. It may throw to cancel the work. */
   readonly onFolder: (done: number, total: number) => void;
 }
 
 /**
- * Yields all cuts' files of one kind, and all bases' books. Runs that broke off or overlapped have left
- * texts too, so this goes by no chain. Throws `backup_foreign`, and what reading a cut throws.
+ * Yields, decompressed, every increment's files of one kind and every base backup's snapshot files.
+ * It visits all folders, because interrupted and overlapping runs leave texts of notes too. Throws
+ * `backup_foreign`, and the errors of reading a backup.
  */
 export async function* filesIn(
   { place, clusterIds, onFolder }: Scope,

@@ -1,8 +1,12 @@
-// A run that has read a text before its erasure may store it afterwards.
+// Detects backup runs that race with an erasure: a run that read a note's text before the erasure
+// may store it afterwards.
 import type { NamedCut } from '../cuts.ts';
 import type { Place } from '../place.ts';
 
-/** Gives a folder that may still be written: an unfinished base, or the newest cut if no run has finished it. */
+/**
+ * Returns a backup folder that a run may still be writing, if any: an unfinished base backup, or
+ * the newest increment if no run has finished it.
+ */
 export async function unfinishedRun(place: Place): Promise<string | undefined> {
   const { folders } = place;
   const cuts = folders.all.filter(({ isBase }) => !isBase);
@@ -14,7 +18,10 @@ export async function unfinishedRun(place: Place): Promise<string | undefined> {
   return undefined;
 }
 
-/** Gives a base that was begun between two listings. Unlike a cut, it takes its texts from the backup. */
+/**
+ * Returns the folder of a base backup that was started between two listings, if any. It may contain
+ * just-erased note texts, because it copies them from the backup and not from the cluster.
+ */
 export function baseSince(before: Place, after: Place): string | undefined {
   const known = new Set(basesOf(before).map(({ folder }) => folder));
   return basesOf(after).find(({ folder }) => !known.has(folder))?.folder;

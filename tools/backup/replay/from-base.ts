@@ -16,7 +16,10 @@ import type { BooksState } from '../../../server/core/books/snapshot.ts';
 import { u64At } from '../../../server/core/words.ts';
 import { bytesOf64 } from '../cut.ts';
 
-/** What a base says of one unit. `end` is signed, and `horizon` has the words of its `Horizon`. */
+/**
+ * One unit's metadata in a base backup. `end` has the signed size and Merkle root of its audit log,
+ * and `horizon` its encoded archive horizon.
+ */
 export interface UnitBase {
   readonly folder: string;
   readonly end: CutAbout['units'][number];
@@ -25,8 +28,9 @@ export interface UnitBase {
 }
 
 /**
- * Throws unless the states in books that were made of a base give both roots of its seal, and that
- * seal is the last leaf of the signed log.
+ * Verifies books that were loaded from a base backup. Throws unless their state produces both
+ * Merkle roots of the base's seal (balance snapshot), and that seal is the last leaf of the signed
+ * audit log.
  */
 export function checkSeal(file: CheckedFile, hasher: Hasher, { end, horizon }: UnitBase): void {
   const reader = new BaseReader(file.database);
@@ -51,6 +55,7 @@ export function checkSeal(file: CheckedFile, hasher: Hasher, { end, horizon }: U
     throw new Error('its books have another horizon than its manifest');
 }
 
+/** Yields the row of each transfer that is still pending in these books. */
 export function* pendingRowsOf(file: CheckedFile): Generator<Uint32Array> {
   const reader = new RowReader(file);
   for (const rows of reader.pendings.all(4_096)) {

@@ -13,22 +13,25 @@ import type { BuiltUnit, UnitPart, UnitTask } from './unit.ts';
 import type { FromBuild, ToBuild } from './worker.ts';
 
 export interface BuildOptions {
-  /** The files are made in this folder. */
+  /** The folder in which the units' SQLite books are created. */
   readonly folder: string;
   readonly clusterId?: string;
-  /** These are of `Chain.erasures`. */
+  /** For each unit, the erasures of transfer notes to apply, from `BackupChain.erasures`. */
   readonly erasures?: readonly Uint32Array[][];
-  /** This may throw, which ends the work. */
+  /** Progress callback, in records. It may throw to cancel the work. */
   readonly onProgress: (done: number, total: number) => void;
 }
 
-/** `onProgress` is called this often while a thread works on one thing. */
+/**
+ * Interval between calls of `onProgress`, which continue while a thread is busy with one long step.
+ */
 const TICK_MS = 200;
 const WORK_PREFIX = 'evenkeel-base-';
 
 /**
- * Makes the books of all units of a chain, in a thread for each core. This thread reads the backup,
- * one file ahead of each. Fails as the chain does, and with `base_differs` and `restore_failed`.
+ * Builds every unit's SQLite books by replaying a backup chain, with up to one worker thread per
+ * core. The calling thread reads the backup, one file ahead of each worker. Throws `base_differs`,
+ * `restore_failed`, and the errors of reading a backup.
  */
 export async function buildUnits(
   chain: Chain,
@@ -100,7 +103,10 @@ class BuildThread {
     throw answer.code === null ? failed(answer) : new EvenkeelError(answer.code, answer.message);
   }
 
-  /** Terminating a thread within a call of SQLite can abort the process, so it is asked to stop first. */
+  /**
+   * Stops the worker. Terminating it inside an SQLite call can abort the process, so it is first
+   * asked to stop, and awaited.
+   */
   async close(): Promise<void> {
     Atomics.store(this.#stop, 0, 1);
     await this.#answered?.catch(() => {});
@@ -108,12 +114,16 @@ class BuildThread {
   }
 }
 
-/** Lends a folder for temporary books. It first removes those that killed runs have left. */
+/**
+ * Runs `work` with a temporary folder for SQLite books, and deletes it afterwards. First deletes
+ * any such folders that killed runs have left.
+ */
 export async function inWorkFolder<T>(work: (folder: string) => Promise<T>): Promise<T> {
   for (const name of readdirSync(tmpdir()).filter((name) => name.startsWith(WORK_PREFIX))) {
     const left = join(tmpdir(), name);
     try {
-      // A run locks its folder before it makes any books.
+      // A run locks its folder before it creates any books, so one without books may be just
+      // starting.
       if (!readdirSync(left).some((file) => file.endsWith('.sqlite'))) continue;
       lockToWrite(join(left, 'run')).close();
       rmSync(left, { recursive: true });

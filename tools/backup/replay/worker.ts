@@ -2,7 +2,10 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import { type BuiltUnit, UnitBuild, type UnitPart, type UnitTask } from './unit.ts';
 
-/** A task is followed by its parts, and then by null. Each message waits for the answer before. */
+/**
+ * A message to the thread that builds books from a backup: a task, then its data, then null to
+ * finish. Each is sent only after the response to the previous one.
+ */
 export type ToBuild = UnitTask | UnitPart | null;
 export type FromBuild =
   | { readonly result: number | BuiltUnit }

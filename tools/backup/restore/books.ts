@@ -5,27 +5,28 @@ import type { Chain } from '../chain.ts';
 import { buildUnits } from '../replay/threads.ts';
 
 export interface BooksOptions {
-  /** The files are made in this folder. */
+  /** The folder in which the units' SQLite books are created. */
   readonly folder: string;
   readonly clusterId: string;
   readonly membership: Membership;
-  /** This may throw, which ends the work. */
+  /** Progress callback, in records. It may throw to cancel the work. */
   readonly onProgress: (done: number, total: number) => void;
   readonly onWarning: (text: string) => void;
 }
 
-/** The books of one unit, ready to be given to each server of the new cluster. */
+/** One unit's restored SQLite books, ready to be copied to each server of the new cluster. */
 export interface RestoredBooks {
   readonly unit: number;
   readonly file: string;
-  /** The unit's log must begin after this index. */
+  /** The Raft log index that the books have applied. The unit's new log must begin after it. */
   readonly index: number;
   readonly keyGeneration: number;
 }
 
 /**
- * Makes the books of all units at the chain's last cut, and verifies each as `verify-books` does.
- * Fails as the chain does, and with `restore_failed`; the files are of no use then.
+ * Builds every unit's SQLite books as of the backup chain's last increment, and verifies each as
+ * `evenkeel verify-books` does. Throws `restore_failed` and the errors of reading a backup; the
+ * files are then unusable.
  */
 export async function restoreBooks(chain: Chain, options: BooksOptions): Promise<RestoredBooks[]> {
   const crossings = crossingsForBooks(await chain.crossings());

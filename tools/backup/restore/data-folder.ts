@@ -15,7 +15,7 @@ import type { RestoredBooks } from './books.ts';
 
 const POLL_MS = 5;
 
-/** All founders begin with the same. */
+/** The initial state of a restored cluster, identical on all its servers. */
 export interface Beginning {
   readonly books: readonly RestoredBooks[];
   readonly membership: Membership;
@@ -23,8 +23,8 @@ export interface Beginning {
 }
 
 /**
- * Writes the data folder of one founder of a restored cluster, as if it had run and had just copied
- * these books. The log comes last, for no server starts with books that have none.
+ * Writes the data folder of one server of a restored cluster, as if it had just installed these
+ * books as Raft snapshots. The log is written last, because no server starts with books but no log.
  */
 export async function writeDataFolder(
   path: string,

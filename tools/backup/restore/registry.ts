@@ -6,9 +6,11 @@ import type { Survives } from '../../../server/core/topology.ts';
 import type { ServerConfig } from '../../../server/system/config/config.ts';
 
 /**
- * Gives the entries with which the registry of a restored cluster begins: zones and servers are the
- * new ones, and ledgers, their reservations and grants those of the cut. Rights are in force if the new configuration
- * names administrators, and units spread over more servers than copies, as in any new cluster.
+ * Returns the first log entries of a restored cluster's registry (its metadata). Zones and servers
+ * come from the new configuration; ledgers, their reservations, grants and the archive horizon from
+ * the backup.
+ * As in any new cluster, access rights are enforced if the configuration names administrators, and
+ * units are distributed if there are more servers than replicas.
  */
 export function registryEntries(
   { registry, time }: Pick<CutAbout, 'registry' | 'time'>,
@@ -22,7 +24,7 @@ export function registryEntries(
   });
   if (registry.reserved)
     changes.push({ change: 'reserve', ledgers: registry.reserved, undo: false });
-  // This comes last, or the grants before it would wait for a second person.
+  // Enable four eyes last, or the grants would each wait for a second person's approval.
   if (hasRights && registry.fourEyes) {
     changes.push({ change: 'enable', keepLocal: false, fourEyes: true });
   }
@@ -34,7 +36,7 @@ export function registryEntries(
     ...changes.map((change, i): RegistryEntry => {
       return { entry: 'access', request: { id: `restore-${i}`, by: LOCAL, atMs, change } };
     }),
-    // The leader would write this only once all servers run.
+    // Otherwise the leader would write this entry only once all servers are running.
     ...(hasRights && registry.fourEyes ? [{ entry: 'strictFourEyes' } as const] : []),
   ];
 }

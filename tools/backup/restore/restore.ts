@@ -18,21 +18,30 @@ import { type RestoredBooks, restoreBooks } from './books.ts';
 import { writeDataFolder } from './data-folder.ts';
 import { registryEntries } from './registry.ts';
 
-/** Auditors tie the new cluster's logs to those of the former one by this checkpoint. */
+/**
+ * Name of the file with the predecessor cluster's last audit checkpoint, by which auditors link the
+ * new cluster's audit logs to the old ones.
+ */
 export const FORMER_CHECKPOINT = 'former-checkpoint';
 const OWNER_ONLY = 0o700;
 
-/** The servers of the new cluster, whose ids count from 1. */
+/** The new cluster that a restore creates. Its server ids run from 1 to `servers`. */
 export interface Founding {
   readonly clusterId: string;
   readonly servers: number;
-  /** The default is `zone`. */
+  /** The failure that a commit must survive: that of a zone (the default) or of a city. */
   readonly survives?: Survives;
-  /** Writes all but data into the cluster's folder, and tells where each server's data go. */
+  /**
+   * Writes everything except the data folders into the cluster's folder, including the audit
+   * `secret`. Returns each server's configuration and the path for its data.
+   */
   write(secret: string): Promise<readonly { config: ConfigInput; dataFolder: string }[]>;
 }
 
-/** Throws `folder_in_use` unless a cluster may be founded in this folder. */
+/**
+ * Throws `folder_in_use` unless the folder is missing or empty, so that a cluster can be restored
+ * into it.
+ */
 export function assertUnused(folder: string): void {
   assertNotRestoring(folder);
   if (existsSync(folder)) assertEmpty(folder);
@@ -49,10 +58,10 @@ function namesIn(folder: string): string[] {
 }
 
 /**
- * Founds a new cluster in an empty folder, with the books of the chain's last cut. After a failure
- * nothing of it stays, and nothing else is gone. `onProgress` may throw, which ends the work. Fails
- * as the chain does, and with `folder_in_use` and `restore_failed`. Gives the warnings of
- * `Chain.erasures`.
+ * Creates a new cluster in an empty folder, with the books as of the backup chain's last increment.
+ * Returns warnings about later increments whose note erasures could not be read.
+ * On failure it removes what it created, and nothing else. `onProgress` may throw to cancel. Throws
+ * `folder_in_use`, `restore_failed`, and the errors of reading a backup.
  */
 export async function restore(
   chain: Chain,
@@ -67,13 +76,14 @@ export async function restore(
   const ours: string[] = [];
   try {
     makeFolder(resolve(folder), madeFolders);
-    // A second restore into the same folder fails here, before anything counts as its own.
+    // Acts as a lock: a second restore into this folder fails here, before it has anything to clean
+    // up.
     mkdirSync(work, { mode: OWNER_ONLY });
     ours.push(work);
     const { clusterId, survives = 'zone' } = founding;
     const { about, texts } = chain.last;
     const voters = votersOnly(Array.from({ length: founding.servers }, (_, i) => i + 1));
-    // The stricter rule holds from the first commit, even if only one city is started.
+    // The two-city commit rule applies from the first commit, even if only one city is started.
     const membership = survives === 'city' ? { ...voters, inTwoCities: true as const } : voters;
     const books = await restoreBooks(chain, {
       folder: work,
@@ -82,7 +92,7 @@ export async function restore(
       onProgress,
       onWarning: (text) => warnings.push(text),
     });
-    // Making the books may have taken hours.
+    // Check again: building the books may have taken hours.
     assertEmpty(folder);
     const servers = await founding
       .write(secretOf(about, books))
@@ -101,14 +111,14 @@ export async function restore(
     syncPath(folder);
     return warnings;
   } catch (error) {
-    // The mark of an unfinished restore goes last.
+    // In reverse, so that the work folder, which marks an unfinished restore, is removed last.
     for (const path of ours.reverse()) rmSync(path, { recursive: true, force: true });
     for (const made of madeFolders.reverse()) if (readdirSync(made).length === 0) rmdirSync(made);
     throw isOfDisk(error) ? restoreFailed(`${folder} can't be written`, error) : error;
   }
 }
 
-/** Makes a folder and those above it, and adds each that is new to `made`. */
+/** Creates a folder and its missing parents, and appends each new one to `made`. */
 function makeFolder(folder: string, made: string[]): void {
   if (existsSync(folder)) return;
   makeFolder(dirname(folder), made);
@@ -123,8 +133,9 @@ function isOfDisk(error: unknown): boolean {
 }
 
 /**
- * The new cluster signs with keys of its own, of as many generations as the books have seen. It
- * keeps the former salts, so that its logs begin with exactly the former ones.
+ * Returns the text of the restored cluster's audit secret: new signing keys, in as many generations
+ * as the books have recorded, and the predecessor's salts, so that its audit logs begin with
+ * exactly the old ones.
  */
 function secretOf({ units }: CutAbout, books: readonly RestoredBooks[]): string {
   const generations = 1 + Math.max(...books.map(({ keyGeneration }) => keyGeneration));

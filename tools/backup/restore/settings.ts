@@ -5,11 +5,14 @@ import type { Survives } from '../../../server/core/topology.ts';
 import { checkConfig, put } from '../../../server/system/config/config.ts';
 import type { ConfigInput } from '../../../server/system/config/schema.ts';
 
-/** The new cluster lacks this of the former one. */
+/** A setting of the backed-up cluster that a restore could not carry over. */
 export interface Dropped {
-  /** Scripts rely on this: a setting of the configuration, or a word of docs/reference/backups.md. */
+  /**
+   * The setting's name in the configuration, or a keyword such as `survive` (listed in
+   * docs/reference/backups.md). Scripts rely on it.
+   */
   readonly what: string;
-  /** Says why, and what to do. */
+  /** A message for the operator: why it was dropped, and what to do. */
   readonly text: string;
 }
 
@@ -21,7 +24,9 @@ export interface Carried {
 
 type Setting = readonly [path: string, value: unknown];
 
-/** These ports move with a server's address. */
+/**
+ * The settings with listen addresses, which a restore moves along with each server's new address.
+ */
 const PORTS = ['consoleListen', 'httpListen'] as const;
 const isPort = (path: string): boolean => PORTS.some((port) => port === path);
 
@@ -30,21 +35,24 @@ const UNRECORDED: Dropped = {
   what: 'settings',
   text: "this cut was made by a release that kept none: set 'survive', the number of replicas, leader weights, limits of units, the configured administrators, the console, tokens and any tuning again",
 };
-/** The new cluster has a new CA, and speaks TLS only. */
+/**
+ * Settings that a restore always drops, each with its advice, because the new cluster has a new CA
+ * and accepts only TLS.
+ */
 const NEVER_CARRIED: Readonly<Record<string, string>> = {
   'tls.clientCaFile': "set it again, to a file that has the new cluster's CA too",
   'tls.plaintext': 'the new cluster takes TLS only',
 };
 
-/** Gives the names that were administrators by the configuration. */
+/** Returns the administrators named in the backed-up cluster's configuration. */
 export function administratorsOf(settings: CutSettings | null): string[] {
   const names = settings?.config[ADMINISTRATORS];
   return Array.isArray(names) ? names.map(String) : [];
 }
 
 /**
- * Adds the former cluster's settings to the configurations of the new one. What these have already
- * stays. Each setting is either carried over or listed as dropped.
+ * Adds the backed-up cluster's settings to the restored cluster's configurations. What those
+ * already set is kept. Each setting is either carried over or listed as dropped.
  */
 export function carrySettings(
   given: readonly ConfigInput[],
@@ -81,7 +89,10 @@ export function carrySettings(
   return { configs, survives, dropped: [...layout, ...access, ...dropped] };
 }
 
-/** As `carrySettings`, for a cluster whose configurations `up` writes anew at each start. */
+/**
+ * Works out what a restore to a local cluster carries over, and what it drops. `evenkeel up`
+ * rewrites the configurations at each start, so all their settings are dropped.
+ */
 export function carryToLocal(
   zones: readonly { name: string; city: string; leaderWeight: number }[],
   settings: CutSettings | null,
@@ -91,7 +102,7 @@ export function carryToLocal(
   const rights = fourEyes || settings?.rightsInForce === true ? [{ what: 'rights', text }] : [];
   if (settings === null) return { survives: 'zone', dropped: [UNRECORDED, ...rights] };
   const { survives, dropped } = carryLayout({ zones: [...zones] }, settings);
-  // `up` has these ports and plaintext on loopback by itself.
+  // `up` provides these ports, and plaintext on loopback, by itself.
   const paths = Object.keys(settings.config).filter(
     (path) => !isPort(path) && path !== 'tls.plaintext',
   );
@@ -99,7 +110,10 @@ export function carryToLocal(
   return { survives, dropped: [...dropped, ...rights, ...config] };
 }
 
-/** Settings that hold only together are one group. Administrators come after the tokens that name them. */
+/**
+ * Groups the backed-up settings, so that those that are only valid together are carried over or
+ * dropped as one. Administrators come last, because their names may depend on the token settings.
+ */
 function groupsOf(settings: CutSettings, given: ConfigInput): [string, Setting[]][] {
   const groups = new Map<string, Setting[]>();
   for (const [path, value] of Object.entries(settings.config)) {
@@ -119,7 +133,10 @@ function groupsOf(settings: CutSettings, given: ConfigInput): [string, Setting[]
   ];
 }
 
-/** Gives the configurations with this group of settings, or the reason why it is dropped. */
+/**
+ * Returns the configurations with this group of settings added, or the reason why the group is
+ * dropped.
+ */
 function carryGroup(
   configs: readonly ConfigInput[],
   what: string,
@@ -154,7 +171,10 @@ function valueFor(
   return movedConsole(String(value), address, own.address);
 }
 
-/** A setting comes back, but not the file that it names. */
+/**
+ * Returns a warning for each restored setting that names a file, because the backup does not
+ * contain the file.
+ */
 function filesOf(group: readonly Setting[]): Dropped[] {
   const within = ([path, value]: Setting): Setting[] =>
     typeof value === 'object' && value !== null
@@ -191,7 +211,8 @@ function carryLayout(
     });
   for (const { name, leaderWeight } of settings.zones) {
     const now = zones.find((zone) => zone.name === name)?.leaderWeight;
-    // Any zone may lead or not by the order of the servers, but no flag gives a higher weight.
+    // A weight of 0 or 1 can follow from the order of the servers, but no flag of `restore` sets a
+    // higher one.
     if (now === undefined ? leaderWeight <= 1 : now === leaderWeight) continue;
     const text = `zone ${name} had ${leaderWeight}: 'evenkeel zone set ${name} --leader-weight ${leaderWeight}' sets it`;
     dropped.push({ what: 'leaderWeight', text });
@@ -213,7 +234,10 @@ function lostRights({ access }: ConfigInput, settings: CutSettings): Dropped[] {
   return [{ what: 'rights', text }];
 }
 
-/** Four eyes come back, and with one administrator nobody could approve a change of rights. */
+/**
+ * Returns a warning if the four-eyes rule is restored with only one administrator, because nobody
+ * could then approve a change of rights.
+ */
 function lostSecondPerson({ access }: ConfigInput, registry: CutAbout['registry']): Dropped[] {
   const granted = registry.grants.filter(({ role }) => role === 'administrator');
   const all = new Set([...access!.administrators!, ...granted.map(({ name }) => name)]);

@@ -10,7 +10,7 @@ function tempFolder(): string {
   return folder;
 }
 
-test('of writers that create one file at once only one wins, and no draft is left', async () => {
+test('only one of several concurrent creators of a file wins, and no temporary file is left', async () => {
   const root = tempFolder();
   const store = new FolderStore(root, { drafts: '_own/drafts' });
   const wins = await Promise.all([0, 1, 2].map((i) => store.create('a/b/file', Buffer.of(i))));
@@ -26,7 +26,7 @@ test('of writers that create one file at once only one wins, and no draft is lef
   ]);
 });
 
-test("a backup's files are its owner's alone, and those for readers are as the umask says", async () => {
+test("a backup's files are private to their owner, and those for readers follow the umask", async () => {
   const root = tempFolder();
   writeFileSync(join(root, 'usual'), '');
   await new FolderStore(root).put('backup/file', Buffer.of());

@@ -16,15 +16,15 @@ import { type SharedStore, storeFailed, tooLarge } from '../../../server/system/
 
 const ADVICE = 'check that the folder exists, has free space, and that this user may use it';
 
-/** Says how files are written that others read while more are added. */
+/** Options for a store that other programs read while files are being added. */
 export interface Readers {
-  /** Unfinished files lie in this folder of the store, where no reader looks. */
+  /** The subfolder for unfinished files, where readers don't look. */
   readonly drafts: string;
 }
 
 /**
- * Keeps files in a folder. Without `readers` they are for its owner alone, because a backup holds
- * all books. With them the umask decides.
+ * A file store in a local folder, with atomic and durable writes. Without `readers`, files are
+ * private to their owner, because a backup holds all books. With `readers` the umask decides.
  */
 export class FolderStore implements SharedStore {
   readonly name: string;
@@ -32,10 +32,13 @@ export class FolderStore implements SharedStore {
   readonly #drafts: string | null;
   readonly #folderMode: number;
   readonly #signal: AbortSignal | undefined;
-  /** The first file was written to this file system. */
+  /**
+   * Device number of the file system at the first write, to detect an unmounted volume. Null before
+   * that write.
+   */
   #device: number | null = null;
 
-  /** `signal` ends reading, as it does in a bucket. */
+  /** Once `signal` is aborted, `list` and `get` throw, as they do in an S3 store. */
   constructor(folder: string, readers?: Readers, signal?: AbortSignal) {
     this.#signal = signal;
     this.name = folder;
@@ -70,7 +73,8 @@ export class FolderStore implements SharedStore {
     const path = join(this.#root, folder);
     try {
       const names = await readdir(path);
-      // A writer may have been killed before its sync. What is acted on must outlast a power cut.
+      // A writer may have been killed before its fsync. What the caller acts on must survive a
+      // power cut.
       await syncPathInBackground(path).catch(unlessReadOnly);
       return names;
     } catch (error) {
@@ -90,7 +94,7 @@ export class FolderStore implements SharedStore {
 
   async create(path: string, bytes: Uint8Array): Promise<boolean> {
     let isNew = true;
-    // A second name, unlike a new one, never takes the place of another file.
+    // Unlike a rename, a hard link never replaces an existing file.
     await this.#write(path, bytes, (draft, file) =>
       link(draft, file).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== 'EEXIST') throw error;
@@ -119,7 +123,7 @@ export class FolderStore implements SharedStore {
     const ending = `${randomUUID()}.tmp`;
     const draft = this.#drafts === null ? `${file}.${ending}` : join(this.#drafts, ending);
     try {
-      // Once a volume is unmounted, the rest of the files would go to the disk beneath it.
+      // If the volume was unmounted, the remaining files would go to the disk beneath it.
       if (this.#device !== null && this.#device !== (await stat(this.#root)).dev)
         throw new Error('the folder is on another file system than before');
       for (const folder of new Set([dirname(draft), dirname(file)]))
@@ -148,7 +152,7 @@ export class FolderStore implements SharedStore {
   }
 }
 
-/** Makes a folder and those above it, each durably. */
+/** Creates a folder and its missing parents, each with an fsync of its parent. */
 async function makeFolder(folder: string, mode: number): Promise<void> {
   try {
     await mkdir(folder, { mode });
@@ -162,7 +166,9 @@ async function makeFolder(folder: string, mode: number): Promise<void> {
   syncPath(dirname(folder));
 }
 
-/** A backup may be restored from a medium that can't be written, and so can't be synced. */
+/**
+ * Rethrows an fsync error unless the medium is read-only, from which a backup may well be restored.
+ */
 function unlessReadOnly(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EROFS' && error.code !== 'EINVAL') throw error;
 }

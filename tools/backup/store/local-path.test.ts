@@ -25,7 +25,7 @@ test.each([
   '//no-such-nas/backups',
   'D:\\backups',
   '',
-])('%j is no place', async (place) => {
+])('%j is refused as a location', async (place) => {
   await expect(open(place)).rejects.toMatchObject({ code: 'bad_store' });
 });
 

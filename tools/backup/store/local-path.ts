@@ -1,19 +1,23 @@
 import { existsSync } from 'node:fs';
 import { MOUNTED, mountOf } from '../../../server/system/files/mounts.ts';
 
-/** Scripts name folders after the time of day, and its colons name no host. */
+/**
+ * Matches a time of day such as 23:59 in a folder's name, so that its colons are not mistaken for
+ * HOST:PATH.
+ */
 const TIME_OF_DAY = /(?<![\d.a-zA-SU-Z])\d\d(:\d\d)+(?!\d)/g;
 const URL_LOGIN = /(?<=:\/+)[^/]*@|(?<=^[^/:@]+):[^/@]*(?=@)/;
 
-/** The tables of what should be mounted, and of what is. */
+/** Paths of the mount tables: what should be mounted (/etc/fstab), and what is. */
 export interface MountTables {
   readonly wanted: string;
   readonly mounted: string;
 }
 
 /**
- * Any text is a valid name for a local folder. This tells why a path is meant to lead to another
- * machine or disk, which writing to it would not reach, and what to do. It gives null for all others.
+ * Returns a message with advice if a path seems meant for another machine or an unmounted disk, and
+ * otherwise null. Any text is a valid folder name, so writing there would silently go to the local
+ * disk.
  */
 export function whyNotLocal(
   path: string,
@@ -30,13 +34,16 @@ export function whyNotLocal(
   return `${path} lies in ${wanted.point}, which ${tables.wanted} lists and which is not mounted; mount it`;
 }
 
-/** Knows URLs with a slash or colon lost, the HOST:PATH of scp, and Windows' shares and drives. */
+/**
+ * Whether a path looks like a mistyped URL, scp's HOST:PATH, or (outside Windows) a Windows share
+ * or drive.
+ */
 function looksRemote(path: string): boolean {
   if (process.platform === 'win32' && /^([a-z]:|[\\/]{2})/i.test(path)) return false;
   // Joining paths may leave two slashes before a local folder.
   const host = /^\/\/[^/]+/.exec(path)?.[0];
   if (host !== undefined) return !existsSync(host);
-  // In backup@nas01:22 no time of day ends the host's name.
+  // In backup@nas01:22, the "01:22" is not a time of day.
   if (/^[^/]*@[^/]*:/.test(path)) return true;
   return /^([^/]*:|\\|s3\/\/)/i.test(path.replace(TIME_OF_DAY, ''));
 }

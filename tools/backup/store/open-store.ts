@@ -7,7 +7,10 @@ import { whyNotLocal } from './local-path.ts';
 const S3_URL = /^s3:\/\/([^/@]+)(?:\/(.*?))?\/*$/;
 const BUCKET_FORM = 'A bucket is written s3://BUCKET/PREFIX';
 
-/** `place` is a folder, or s3://BUCKET/PREFIX. Throws `bad_store` for any other address. */
+/**
+ * Opens the file store at `location`: a local folder, or s3://BUCKET/PREFIX. Throws `bad_store` for
+ * any other address.
+ */
 export async function openStore(
   place: string,
   signal: AbortSignal,
@@ -15,7 +18,7 @@ export async function openStore(
 ): Promise<SharedStore> {
   const [, bucket, prefix = ''] = S3_URL.exec(place) ?? [];
   if (bucket !== undefined) {
-    // The client is large, and no other command needs it.
+    // Imported lazily, because the S3 client is large.
     const { S3Store } = await import('../../../server/system/store/s3-store.ts');
     const { s3Settings } = await import('../../../server/system/store/s3-settings.ts');
     return new S3Store(bucket, prefix, await s3Settings(), signal);
@@ -26,8 +29,8 @@ export async function openStore(
 }
 
 /**
- * Throws `bad_store` if the folder above a place is missing, as it is when a volume is not mounted.
- * A writer would make it on the wrong disk.
+ * Throws `bad_store` if the parent of an absolute path is missing, as when a volume is not mounted.
+ * A writer would otherwise create it on the wrong disk.
  */
 export function assertParentExists(place: string): void {
   if (!isAbsolute(place) || existsSync(dirname(place))) return;
