@@ -9,12 +9,16 @@ import type { Bucket } from '../../server/core/arbiter/records.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { Survivor } from '../../server/core/promotion/survivor.ts';
 
-/** How far an operator overrides the arbiter: by accepting loss, or by not asking it at all. */
+/**
+ * How an operator overrides the arbiter (the tie-breaker between cities) in a disaster promotion:
+ * by accepting that writes may be lost, or by not asking it at all.
+ */
 export type Override = 'accept_loss' | 'ignore_arbiter';
 
 /**
- * Reads what the arbiter says of a stopped server. The result is null if there is none to ask. Throws
- * `arbiter_silent`, `city_went_on_alone` and `superseded`.
+ * Asks the arbiter (the bucket that decides which city may continue) whether this stopped server
+ * may be promoted. Returns null if there is no arbiter, or it is ignored. Throws `arbiter_silent`,
+ * `city_went_on_alone` and `superseded`.
  */
 export async function askArbiter(
   clusterId: string,
@@ -30,7 +34,10 @@ export async function askArbiter(
   throw refusalOf(survivor, verdict);
 }
 
-/** Creates `promoted`, which ends the former cluster. Throws as `askArbiter` does. */
+/**
+ * Writes the record `promoted` to the arbiter's bucket, which fences the predecessor cluster for
+ * good. Throws `arbiter_silent`, `city_went_on_alone` and `superseded`.
+ */
 export async function claimArbiter(
   clusterId: string,
   survivor: Survivor,

@@ -37,7 +37,7 @@ test('a store that goes beyond the cut is removed, and its later checkpoint is n
   expect(existsSync(file)).toBe(false);
 });
 
-test('a corrupt store does not stand in the way', () => {
+test('a corrupt store does not prevent the handover', () => {
   const { folder, file } = folderWithEpochs();
   writeFileSync(file, 'not a database'.repeat(100));
   expect(checkpointUpTo(folder, 2)).toBeNull();

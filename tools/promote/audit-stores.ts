@@ -1,5 +1,6 @@
-// The successor's audit logs begin with the former ones, under new names and keys. So the stores
-// stay as they are, and the server goes on from their newest seals as after any restart.
+// Hands a promoted server's audit stores over to the successor cluster. Its audit logs begin with
+// the predecessor's, under new names and keys. So the stores keep their content, and the server
+// continues from their newest seals as after any restart.
 import { existsSync } from 'node:fs';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { formatVerifierKey } from '../../ledger/audit/key.ts';
@@ -19,7 +20,10 @@ export function firstKeyOf(keys: AuditKeys, clusterId: string, log: number): str
   return formatVerifierKey(keys.logKey(originOf(clusterId, log), 0));
 }
 
-/** Throws `other_secret` if the stores were made with other keys, and so with other salts. */
+/**
+ * Throws `other_secret` if the server's audit stores were made with a different audit secret, and
+ * thus with different salts.
+ */
 export function assertSecret(
   dataDir: string,
   keys: AuditKeys,
@@ -35,25 +39,35 @@ export function assertSecret(
   }
 }
 
-/** Gives the newest stored checkpoint of the log of epochs that goes no further than `epoch`. */
+/**
+ * Returns the newest stored checkpoint, up to `epoch`, of the log of epochs (the audit log that
+ * covers all units). Null if there is none, or its store is unreadable.
+ */
 export function checkpointUpTo(dataDir: string, epoch: number): string | null {
   const sql = 'SELECT note FROM checkpoint WHERE size <= ? ORDER BY size DESC LIMIT 1';
   const read = (database: Database) => database.prepare(sql).pluck().get(epoch) as string;
   return unlessDamaged(storeFile(dataDir, EPOCHS_LOG), openUntouched, read) ?? null;
 }
 
+/**
+ * What is needed to hand one audit log's store over to the successor cluster in a disaster
+ * promotion.
+ */
 export interface Handover {
   readonly formerClusterId: string;
-  /** The successor's first key of this log. */
+  /** The successor cluster's first public key for this audit log. */
   readonly firstKey: string;
-  /** At the cut the books have so many events, or for the log of epochs so many whole epochs. */
+  /**
+   * How much the promotion keeps: the number of events in the unit's books or, for the log of
+   * epochs, the number of complete epochs.
+   */
   readonly kept: number;
 }
 
 /**
- * Gives a store to the successor, durably. The former checkpoints stay in a table of their own.
- * This may be repeated. A store that is corrupt or goes beyond the cut is removed, and the server
- * rebuilds it from the books.
+ * Durably re-keys an audit log's store for the successor cluster, and moves the old checkpoints to
+ * a separate table. Idempotent. A store that is corrupt, or has more than the promotion keeps, is
+ * removed, and the server rebuilds it from the books.
  */
 export function handOverStore(dataDir: string, log: number, handover: Handover): void {
   const file = storeFile(dataDir, log);
@@ -74,7 +88,7 @@ function rekey(database: Database, log: number, handover: Handover): boolean {
   if (keyIn(database) === firstKey) return true;
   const value = (sql: string): unknown => database.prepare(sql).pluck().get();
   const newestSeal = (column: string) => `SELECT ${column} FROM seal ORDER BY epoch DESC LIMIT 1`;
-  // A power cut may have taken commits from the books that the store had followed.
+  // The store may be ahead of the books, if a power cut lost their last commits.
   const reached =
     log === EPOCHS_LOG ? new TileStore(database).leaves() : Number(value(newestSeal('event')) ?? 0);
   if (reached > kept) return false;
@@ -90,7 +104,10 @@ function keyIn(database: Database): unknown {
   return database.prepare('SELECT key FROM log').pluck().get();
 }
 
-/** Gives null if the store is missing, corrupt, or lacks its tables. */
+/**
+ * Opens an audit store and returns the result of `use`. Returns null if the store is missing,
+ * corrupt, or without its tables.
+ */
 function unlessDamaged<T>(
   file: string,
   open: (file: string) => Database,

@@ -21,19 +21,23 @@ import { readJsonFile } from '../../server/system/text/text-file.ts';
 import type { Plan } from './plan.ts';
 import type { Report } from './report.ts';
 
-/** The environment goes before the file, so these would undo the promotion's changes. */
+/**
+ * Environment variables that override the configuration file, and so would undo a promotion's
+ * changes to it.
+ */
 const REWRITTEN = ['EVENKEEL_CLUSTER_ID', 'EVENKEEL_ZONES', 'EVENKEEL_AUDIT_SECRET_FILE'];
 
 /**
- * Throws `config_read_only` unless this process can make the file the successor's, or with
- * `keepConfig` unless the operator can.
+ * Throws `config_read_only` if a promotion could not rewrite the server's configuration: an
+ * environment variable overrides it, or this process lacks the permissions. With `keepConfig` the
+ * operator installs the file, so permissions are not checked.
  */
 export function assertRewritable(file: string, { audit }: ServerConfig, keepConfig = false): void {
   const refuse = (why: string, cause?: unknown): never => {
     const text = `config_read_only: ${file} must be rewritten, but ${why}`;
     throw new EvenkeelError('config_read_only', text, { cause });
   };
-  // As a list of addresses that variable is for clients.
+  // A plain list of addresses in that variable is meant for clients, and overrides nothing.
   const hasServers = process.env.EVENKEEL_SERVERS?.trim().match(/^\[\s*\{/) != null;
   const set = hasServers ? 'EVENKEEL_SERVERS' : REWRITTEN.find((name) => name in process.env);
   if (set !== undefined) refuse(`${set} overrides it; move that setting into the file`);
@@ -50,7 +54,10 @@ export function assertRewritable(file: string, { audit }: ServerConfig, keepConf
   if (!models.every(mayGiveTo)) refuse("it or the secret is another user's; run this as root");
 }
 
-/** The former secret's file stays as it is, for other servers on this machine may share it. */
+/**
+ * Returns the path of the successor cluster's audit secret, beside the configuration. It is a new
+ * file, because other servers on this machine may share the old one.
+ */
 export function secretFileOf(configFile: string, report: Report): string {
   return join(dirname(realpathSync(configFile)), secretNameOf(report));
 }
@@ -59,14 +66,20 @@ export function secretNameOf({ clusterId }: Report): string {
   return `audit-secret-${clusterId.slice(0, 8)}.txt`;
 }
 
-/** The new secret may be read by the owner and the group that could read the former one. */
+/**
+ * Writes the successor cluster's audit secret, if any, with the owner, group and permissions of the
+ * old one, but none for other users.
+ */
 export function writeSecret(file: string, config: ServerConfig, { report, secret }: Plan): void {
   if (secret === null) return;
   const model = statOf(config.audit.secretFile ?? file) ?? statSync(file);
   replace(secretFileOf(file, report), secret, model, model.mode & 0o660);
 }
 
-/** Gives the text of the successor's configuration. All settings stay that don't name the cluster. */
+/**
+ * Returns the text of the successor cluster's configuration: the old one with a new cluster id and
+ * audit secret, and with this server and its zone alone.
+ */
 export function successorConfig(
   file: string,
   { report, secret }: Plan,
@@ -74,10 +87,11 @@ export function successorConfig(
 ): string {
   const { clusterId, server, zone, city } = report;
   const { join: _, ...former } = readJsonFile(file) as ConfigInput;
-  // The folder is spelt as before, so that the files of a server that joins can be modelled on these.
+  // Keep the folder's path as it was written, so that a joining server's files can be modelled on
+  // these.
   const [before, path] = [dirname(former.audit?.secretFile ?? '/'), secretFileOf(file, report)];
   const isBeside = existsSync(before) && realpathSync(before) === dirname(path);
-  // With `keepConfig` the operator puts the new secret beside the former one.
+  // With `keepConfig` the operator puts the new secret beside the old one.
   const secretFile = isBeside || keepConfig ? join(before, basename(path)) : path;
   const config: ConfigInput = {
     ...former,
@@ -89,7 +103,7 @@ export function successorConfig(
   return `${JSON.stringify(config, null, 2)}\n`;
 }
 
-/** Owner and mode stay. */
+/** Atomically replaces the configuration file's text, and keeps its owner and mode. */
 export function rewriteConfig(file: string, text: string): void {
   const path = realpathSync(file);
   const model = statSync(path);

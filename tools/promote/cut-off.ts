@@ -23,9 +23,9 @@ import { unpackNote } from './packed-note.ts';
 const READ_BYTES = 1 << 20;
 
 /**
- * Yields cut-off.jsonl, one line for each account, transfer and erasure that was asked for in an entry after
- * the cut. The lines of one entry come together. No entry was applied, so any of them may have been
- * refused.
+ * Yields the lines of cut-off.jsonl, the requests that a disaster promotion drops: one line for
+ * each account, transfer and note erasure in the log after each unit's `index`, and one array for
+ * each log entry. The entries were never applied, so any request may have been refused.
  */
 export function* cutOffLines(
   log: Log,
@@ -63,7 +63,10 @@ function requestsIn(words: Uint32Array): object[] {
   });
 }
 
-/** A transfer has its note as the client takes it, and so lacks the flag that only a server may set. */
+/**
+ * Decodes logged transfers in the form that the client takes: with their notes, and without the
+ * flag `noted`, which only a server may set.
+ */
 function transfersAt(words: Uint32Array, places: readonly number[], subBatch: SubBatch): object[] {
   let next = notesOf(subBatch);
   return places.map((at) => {
@@ -87,7 +90,7 @@ function transferAt(words: Uint32Array, at: number): object {
   };
 }
 
-/** Accounts have these fields at the same places as transfers. */
+/** Decodes the fields that accounts and transfers have at the same offsets. */
 function commonAt(words: Uint32Array, at: number): object {
   const codeAndFlags = words[at + TransferWord.codeAndFlags]!;
   return {

@@ -21,15 +21,22 @@ import type { StoppedFolder } from './stopped-folder.ts';
 const OF_LOG = ['log_rotten', 'log_lost', 'books_ahead', 'books_behind'];
 const INSTEAD = "promote another server that holds all units, or run 'evenkeel restore'";
 
+/** The result of examining a stopped server for a disaster promotion. */
 export interface Examined {
   readonly findings: Findings;
-  /** Its machines are at the cut. */
+  /**
+   * The stopped server's state, with each unit's state machine replayed to the last entry that the
+   * promotion keeps.
+   */
   readonly survivor: Survivor;
-  /** The former cluster's keys, if it has a secret. */
+  /** The predecessor cluster's audit keys, or null if it has no audit secret. */
   readonly keys: AuditKeys | null;
 }
 
-/** Finds out what a promotion would keep and lose, or throws its refusal. Nothing is written. */
+/**
+ * Works out what a disaster promotion of this stopped server would keep and lose, and throws if it
+ * must be refused. Writes nothing.
+ */
 export async function examine(
   config: ServerConfig,
   folder: StoppedFolder,
@@ -48,7 +55,8 @@ export async function examine(
   const verdict = await askArbiter(clusterId, survivor, override);
   const says = verdict === null ? 'ignored' : verdict.isLossless ? 'both' : 'alone';
   onStep('checking that the other servers are down');
-  // Once the arbiter has the promotion, the former cluster is over, and only finishing helps.
+  // Once the arbiter has recorded the promotion, the old cluster is fenced, and the only way on is
+  // to finish.
   if (verdict?.isClaimed !== true) await assertSilent(config, others);
   onStep('finding the cut');
   const cut = findCut(survivor);
@@ -92,7 +100,10 @@ export async function examine(
   return { findings, survivor, keys };
 }
 
-/** A server that can't start is told to fetch its data from its peers, but these are gone. */
+/**
+ * Rewords a corruption error of the log or the books as a refusal to promote, because its usual
+ * advice, to fetch the data from peers, no longer applies. Other errors are returned unchanged.
+ */
 export function asRefusal(error: unknown): unknown {
   const { code, message } = error as { code?: unknown; message: string };
   const isOfBooks = error instanceof BooksDamage || isCorruption(error as Error);
@@ -102,7 +113,10 @@ export function asRefusal(error: unknown): unknown {
   return new EvenkeelError(refusal, `${refusal}: ${why}; ${INSTEAD}`, { cause: error });
 }
 
-/** With the audit log off, the configuration may name a secret that does not exist. */
+/**
+ * Reads the audit keys, or returns null if there is no secret. With the audit log off, the
+ * configured secret file may not exist.
+ */
 function keysOf({ audit: { enabled, secretFile } }: ServerConfig): AuditKeys | null {
   if (secretFile === undefined || (!enabled && !existsSync(secretFile))) return null;
   return AuditKeys.read(secretFile);
@@ -112,7 +126,7 @@ async function assertSilent(config: ServerConfig, others: readonly NamedServer[]
   const tls = await openTls(config, () => {});
   const found = await Promise.all(
     others.map(async (other) => {
-      // A drill's emulated network parts the servers for this command too.
+      // A partition in a drill's emulated network applies to this command too.
       if (isSilent(linkOf(config.links, { id: config.server, zone: config.zone }, other)))
         return [];
       const address = await whereFormerAnswers(other, config.clusterId, config.server, tls);
@@ -136,9 +150,9 @@ function summaryOf(entries: Iterable<readonly string[]>): Findings['cutOff'] {
 }
 
 /**
- * Gives the address at which a server of this cluster still answers, or null. A port that takes
- * connections counts, since its process may only be slow, unless another cluster is found there.
- * `self` and `tls` are those of the stopped server that asks.
+ * Returns the address at which a server of this cluster can still be reached, or null. An open port
+ * counts, because the process may only be slow, unless a different cluster answers there. `self`
+ * and `tls` identify the stopped server that asks.
  */
 async function whereFormerAnswers(
   server: NamedServer,

@@ -1,10 +1,9 @@
-/**
- * Turns a stopped server's folder into that of the successor. Each step is durable before the next
- * begins, and may be repeated, so after a crash anywhere the same plan leads to the same result.
- *
- * Older releases know nothing of promotion.json. They are kept out by the order: the folder gets
- * the new cluster id before anything else changes, and the configuration gets it last.
- */
+// Executes a promotion's plan: turns a stopped server's data folder into that of the successor
+// cluster. Each step is idempotent, and durable before the next begins, so after a crash anywhere
+// the same plan leads to the same result.
+// Older releases don't know promotion.json. The order of the steps locks them out: the folder gets
+// the new cluster id before anything else changes, and the configuration gets it last.
+
 import {
   appendFileSync,
   existsSync,
@@ -56,6 +55,10 @@ import type { Plan } from './plan.ts';
 import type { Report } from './report.ts';
 import { booksFileOf, identityIn, metaOf, StoppedFolder } from './stopped-folder.ts';
 
+/**
+ * Names of the files in `former-cluster-ID/`, where a disaster promotion keeps the records of the
+ * predecessor cluster.
+ */
 export const FormerFile = {
   report: 'report.json',
   cutOff: 'cut-off.jsonl',
@@ -63,11 +66,17 @@ export const FormerFile = {
   config: 'config.json',
   secret: 'audit-secret.txt',
   log: 'log',
-  /** With `keepConfig`, this folder has the files that the operator must install. */
+  /**
+   * With `--keep-config`: the folder with the new configuration and secret, which the operator must
+   * install.
+   */
   successor: 'successor',
 } as const;
 
-/** These say what the former cluster's servers had, and what was signed under its name. */
+/**
+ * Files that a promotion moves aside, because they describe the predecessor cluster: its servers'
+ * disks and logs, and what was signed in its name.
+ */
 const SET_ASIDE = [
   'peer-disks.json',
   'peer-logs.json',
@@ -77,36 +86,51 @@ const SET_ASIDE = [
 const OWNER_ONLY = 0o600;
 const POLL_MS = 5;
 
+/** The inputs for executing a disaster promotion's plan on a locked data folder. */
 export interface Founding {
   readonly configFile: string;
-  /** This is the successor's already if an earlier run has come that far. */
+  /**
+   * The server's configuration as loaded. It is already the successor's if an interrupted run got
+   * that far.
+   */
   readonly config: ServerConfig;
   readonly keepConfig: boolean;
   readonly folder: DataFolder;
   readonly plan: Plan;
-  /** Is called before each step. If it throws, the folder is as after a crash. */
+  /**
+   * Progress callback, called before each step. If it throws, the folder is left as after a crash.
+   */
   readonly onStep: (step: string) => void;
 }
 
-/** What is still needed of the former log and books. */
+/** What a promotion still needs from the predecessor cluster's log and books. */
 export interface Remains {
   readonly log: Log;
-  /** The last commits of the books that lack them. */
+  /**
+   * The final write batch of each unit whose SQLite books don't have it yet, which brings them to
+   * the promotion's cut.
+   */
   readonly writeBatches: readonly WriteBatch[];
-  /** Closes the files that were opened to be read. */
+  /** Closes the predecessor's log and books, which were opened for reading. */
   close(): void;
 }
 
-/** Writes promotion.json, after which no server starts. */
+/**
+ * Starts a disaster promotion by writing its plan to promotion.json. No server starts on the folder
+ * while that file exists.
+ */
 export function begin({ folder: { path }, plan, onStep }: Founding): void {
   onStep('recording the promotion');
-  // A killed server may have left entries in the system's cache alone, and the cut counts on them.
+  // A killed server may have left log entries only in the page cache, and the cut depends on them.
   const log = join(path, 'log');
   for (const name of [...readdirSync(log), '.']) syncPath(join(log, name));
   writeWholeText(path, PROMOTION_FILE, `${JSON.stringify(plan, null, 2)}\n`, OWNER_ONLY);
 }
 
-/** Carries out all that promotion.json says. Without `remains` they are read again. */
+/**
+ * Executes or resumes a disaster promotion's plan, and finally deletes promotion.json. Without
+ * `state`, the predecessor's log and books are read again if they are still needed.
+ */
 export async function finish(founding: Founding, remains?: Remains): Promise<void> {
   const { configFile, config, keepConfig, folder, plan, onStep } = founding;
   const { report } = plan;
@@ -146,7 +170,10 @@ function writeSuccessorFiles({ configFile, plan }: Founding, folder: string, tex
   writeWholeText(folder, basename(configFile), text, OWNER_ONLY);
 }
 
-/** Does all that needs the former log, and then moves that aside. */
+/**
+ * Runs the promotion's steps that need the predecessor cluster's log, and then moves that log
+ * aside.
+ */
 function leaveFormerCluster(founding: Founding, former: string, remains: Remains): void {
   const { folder, plan, onStep } = founding;
   try {
@@ -171,7 +198,10 @@ function leaveFormerCluster(founding: Founding, former: string, remains: Remains
   renameSync(join(folder.path, 'log'), join(former, FormerFile.log));
 }
 
-/** Replays to exactly the recorded cut. A new search could not, since some books are beyond it. */
+/**
+ * When a promotion resumes, replays each unfinished unit to exactly the log index in the report.
+ * Searching for the cut again would not work, because some books are already past it.
+ */
 function readRemains(path: string, report: Report): Remains {
   const identity = { ...identityIn(path), clusterId: report.formerClusterId };
   const stopped = new StoppedFolder(path, identity, () => {});
@@ -230,7 +260,7 @@ function handOverBooks(
     }
   }
   onStep(`giving the books of unit ${unit} to the new cluster`);
-  // If the writer's last checkpoint has failed in silence, the fold is still in the WAL.
+  // If the writer's last SQLite checkpoint failed silently, the write batch is still in the WAL.
   takeInWal(file);
   const database = openToWrite(file);
   try {
@@ -239,7 +269,7 @@ function handOverBooks(
   } finally {
     database.close();
   }
-  // A snapshot that was being fetched is of the former cluster.
+  // A partly fetched snapshot belongs to the predecessor cluster.
   removeGeneration(nextGeneration(file));
   syncPath(join(folder.path, 'books'));
 }
@@ -280,7 +310,10 @@ async function writeLog({ folder: { path }, config, plan, onStep }: Founding): P
   renameSync(draft, join(path, 'log'));
 }
 
-/** Gives what root has written to the owner of the data folder. Links are not followed. */
+/**
+ * When run as root, gives the files that root has created to the data folder's owner. Links are not
+ * followed.
+ */
 function keepOwner(dataDir: string): void {
   const { uid, gid } = statSync(dataDir);
   if (process.geteuid!() !== 0 || uid === 0) return;
@@ -289,11 +322,11 @@ function keepOwner(dataDir: string): void {
       const path = join(folder, name);
       const stats = lstatSync(path);
       if (stats.isDirectory()) giveAllIn(path);
-      // A second link may be that of a file outside the folder.
+      // A file with a second hard link may also be outside the folder.
       const isOwn = stats.isDirectory() || (stats.isFile() && stats.nlink === 1);
       if (stats.uid !== 0 || !isOwn) continue;
       lchownSync(path, uid, gid);
-      // Closing any descriptor of a file would end this process's lock on it.
+      // Closing any descriptor of a file would release this process's POSIX lock on it.
       if (name !== LOCK_FILE) syncPath(path);
     }
   };

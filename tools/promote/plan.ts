@@ -16,13 +16,19 @@ import { confirmationOf, reportSchema, signReport } from './report.ts';
 
 const planSchema = z.strictObject({
   report: reportSchema,
-  /** The first entry of the successor's registry, as it is stored. */
+  /** The first log entry of the successor cluster's registry, encoded. */
   succession: z.string(),
-  /** The text of the successor's secret file. */
+  /**
+   * The text of the successor cluster's audit secret file, or null if the predecessor had no
+   * secret.
+   */
   secret: z.string().nullable(),
 });
 
-/** The content of promotion.json: all that is decided or drawn, so that every run ends the same. */
+/**
+ * The content of promotion.json: every decision and random value of a disaster promotion, so that a
+ * resumed run reaches the same result.
+ */
 export type Plan = z.output<typeof planSchema>;
 
 export function makePlan(examined: Examined, reason: string): Plan {
@@ -31,7 +37,7 @@ export function makePlan(examined: Examined, reason: string): Plan {
   const [clusterId, now] = [newClusterId(), new Date()];
   const generations = survivor.units.map(({ machine }) => machine.keyGeneration);
   const secret = keys && secretOf(keys, formerClusterId, generations);
-  // Bundles are signed by the generation that all units have reached.
+  // Sign with the key for audit bundles, of the generation that all units have reached.
   const signer = (from: AuditKeys, id: string) =>
     from.logKey(bundleName(id), Math.min(...generations, from.generations - 1));
   const signers =
@@ -61,7 +67,7 @@ export function makePlan(examined: Examined, reason: string): Plan {
   return { report, succession: Buffer.from(encodeRegistryEntry(entry)).toString(), secret };
 }
 
-/** Gives null unless the folder has an unfinished promotion. */
+/** Reads the plan of an unfinished promotion from a data folder. Returns null if there is none. */
 export function readPlan(dataDir: string): Plan | null {
   const file = join(dataDir, PROMOTION_FILE);
   if (!existsSync(file)) return null;
@@ -74,8 +80,9 @@ export function readPlan(dataDir: string): Plan | null {
 }
 
 /**
- * The lost disks hold the former secret, so the successor signs with new ones. It keeps the salts,
- * so that its logs begin with exactly the former ones. `generations` has that of each unit.
+ * Returns the text of the successor cluster's audit secret. It has new signing keys, because the
+ * lost disks hold the old ones, but the old salts, so that its audit logs begin with exactly the
+ * predecessor's. `generations` has each unit's key generation.
  */
 function secretOf(former: AuditKeys, clusterId: string, generations: readonly number[]): string {
   const salts = generations.map((_, i) =>

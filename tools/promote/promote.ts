@@ -1,8 +1,3 @@
-/**
- * `evenkeel promote` makes a stopped server that holds all units the founder of a new cluster.
- * server/core/promotion/ explains the cut. examine.ts looks and refuses, plan.ts decides all that
- * is written, and found.ts writes it.
- */
 import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { openUntouched } from '../../server/books/file/untouched.ts';
@@ -32,14 +27,26 @@ import { makePlan, type Plan, readPlan } from './plan.ts';
 import { confirmationOf, type Findings, type Report, readReport } from './report.ts';
 import { booksFileOf, identityIn, StoppedFolder, serverRunning } from './stopped-folder.ts';
 
+/**
+ * Options of `evenkeel promote`, which after a disaster turns a stopped server that holds all units
+ * into a new cluster of its own.
+ */
 export interface PromoteOptions {
   readonly configFile: string;
-  /** Without this nothing is changed. Only the arbiter's `both` can take the place of a code. */
+  /**
+   * Confirms the promotion; without it nothing is changed. `code` is the report's confirmation
+   * code. It may be omitted only if the arbiter says `both` (this server has every commit).
+   */
   readonly confirm?: { readonly code?: string; readonly reason: string } | undefined;
   readonly override?: Override | undefined;
-  /** The successor's configuration and secret go into the data folder, for the operator to install. */
+  /**
+   * Whether to leave the configuration file alone, and write the new one and its secret into the
+   * data folder for the operator to install.
+   */
   readonly keepConfig?: boolean | undefined;
-  /** Is called before each step. If it throws, the folder is as after a crash. */
+  /**
+   * Progress callback, called before each step. If it throws, the folder is left as after a crash.
+   */
   readonly onStep?: (step: string) => void;
 }
 
@@ -47,22 +54,30 @@ export interface PromotionFiles {
   readonly report: string;
   readonly cutOff: string;
   readonly formerCheckpoint: string | null;
-  /** The successor's secret. */
+  /** Path of the successor cluster's audit secret, or null if it has none. */
   readonly secret: string | null;
-  /** The folder with the files to install, if the configuration was kept. */
+  /**
+   * With `--keep-config`, the folder with the files that the operator must install. Otherwise null.
+   */
   readonly successor: string | null;
 }
 
 export type Outcome =
   | { readonly state: 'proposed'; readonly report: Findings & { readonly confirmation: string } }
   | {
-      /** `already_promoted` means that an earlier run has finished it. */
+      /**
+       * `unfinished`: an earlier run was interrupted. `already_promoted`: an earlier run completed
+       * the promotion.
+       */
       readonly state: 'unfinished' | 'promoted' | 'already_promoted';
       readonly report: Report;
       readonly files: PromotionFiles;
     };
 
-/** Reports on a promotion, or carries it out. A refusal changes nothing. */
+/**
+ * Reports what a disaster promotion of a stopped server would do or, with `confirm`, carries it out
+ * or resumes it. A refusal changes nothing.
+ */
 export async function promote(options: PromoteOptions): Promise<Outcome> {
   const { configFile, confirm } = options;
   const config = loadConfig(configFile);
@@ -70,7 +85,8 @@ export async function promote(options: PromoteOptions): Promise<Outcome> {
   const identity = identityIn(path);
   const plan = readPlan(path);
   try {
-    // Until the folder has the new id nothing else has changed, and an older release may have run.
+    // Resume only if the folder has the new id. Until then nothing else has changed, and an older
+    // release may have run on it.
     if (plan?.report.clusterId === identity.clusterId) return await resume(options, config, plan);
     const done = reportsIn(path).find(({ confirmation }) => confirmation === confirm?.code);
     if (done !== undefined) return outcomeOf('already_promoted', done, configFile, path);
@@ -80,7 +96,10 @@ export async function promote(options: PromoteOptions): Promise<Outcome> {
   }
 }
 
-/** A server that this refusal says to start would itself be refused, for the plan that is left. */
+/**
+ * Extends a `former_server_answers` error with the advice to delete a leftover promotion.json. That
+ * error says to restart the server, which the file would prevent.
+ */
 function withWayOut(error: unknown, path: string): unknown {
   if (!(error instanceof EvenkeelError) || error.code !== 'former_server_answers') return error;
   const text = `${error.message}. An earlier run was interrupted before it changed any data: delete ${join(path, PROMOTION_FILE)} before you start this server`;
@@ -99,7 +118,7 @@ async function promoteAnew(
   let folder: DataFolder | undefined;
   try {
     const founded = reportsIn(path).find(({ clusterId }) => clusterId === identity.clusterId);
-    // A script that asks for the code and confirms it may be run twice.
+    // A script that fetches the code and confirms it may be run twice, and must not promote twice.
     const hasNeverRun = stopped.log.unit(REGISTRY_UNIT).hardState().term === 1;
     if (founded !== undefined && hasNeverRun) {
       if (confirm !== undefined) throw confirmationDiffers(configFile);
@@ -174,7 +193,10 @@ function assertPromotable(path: string, config: ServerConfig, identity: LogIdent
   }
 }
 
-/** The books of an earlier release are converted on the way. */
+/**
+ * Throws unless there is enough disk space to convert books of an earlier release, which a
+ * promotion does on the way.
+ */
 function assertSpaceToConvert(path: string, { units }: Findings): void {
   const files = units.map(({ unit }) => booksFileOf(path, unit));
   assertFreeSpace(planConversion(files, openUntouched), 'free some space, and run this again');
@@ -193,7 +215,7 @@ function lock(path: string, identity: LogIdentity): DataFolder {
   }
 }
 
-/** Gives the reports of all promotions that this folder has gone through. */
+/** Returns the reports of all promotions that this data folder has been through. */
 function reportsIn(path: string): Report[] {
   return readdirSync(path)
     .filter((name) => name.startsWith(FORMER_CLUSTER_PREFIX))

@@ -8,21 +8,33 @@ import { readJsonFile } from '../../server/system/text/text-file.ts';
 const CONFIRMATION_DIGITS = 12;
 
 const clusterId = z.string().regex(/^[0-9a-f]{32}$/);
-/** Timestamps in ns and ids pass 2^53, so they are written as decimal digits. */
+/** Schema of a decimal string, for ids and ns timestamps, which exceed 2^53. */
 const digits = z.string().regex(/^\d{1,39}$/);
 const count = z.int().min(0);
 
-/** What a promotion finds in the survivor's files. It depends on no clock and no chance. */
+/**
+ * What a disaster promotion finds in the surviving server's files. It is deterministic, so its hash
+ * can serve as the confirmation code.
+ */
 const findingsSchema = z.object({
   formerClusterId: clusterId,
   server: z.int().min(1),
   zone: z.string(),
   city: z.string(),
-  /** The former cluster's commit rule. */
+  /**
+   * The predecessor cluster's commit rule: whether a commit had to survive the loss of a zone or of
+   * a city.
+   */
   survives: z.enum(['zone', 'city']),
-  /** The former cluster's arbiter, and whether it vouched for this server, did not, or was not asked. */
+  /**
+   * The predecessor cluster's arbiter (tie-breaker between cities), and whether it confirmed that
+   * this server has every commit (`both`), did not (`alone`), or was not asked.
+   */
   arbiter: z.object({ url: z.string(), says: z.enum(['both', 'alone', 'ignored']) }).optional(),
-  /** These and the fields of `units` are those of `Cut`. */
+  /**
+   * Whether the server is certain to have every acknowledged write. `PromotionCut` defines this
+   * field, the next, and the first fields of `units`.
+   */
   isLossless: z.boolean(),
   resendFrom: digits,
   units: z.array(
@@ -33,21 +45,29 @@ const findingsSchema = z.object({
       committedThrough: digits,
       entriesCutOff: count,
       openCrossings: count,
-      /** The digest of the unit's machine at `index`. */
+      /** The digest of the unit's state machine at log index `index`. */
       digest: z.string(),
-      /** Imports bear timestamps of their own, so these two say where they are cut. */
+      /**
+       * Timestamp of the last transfer row that is kept. With `accounts`, the number of accounts
+       * kept, it locates the cut even for imports, which have timestamps of their own.
+       */
       lastRowTimestamp: digits,
       accounts: count,
-      /** The survivor's log ended with this entry. */
+      /**
+       * Index of the last entry in the surviving server's log, including entries that were cut off.
+       */
       logIndex: count,
       logTerm: count,
     }),
   ),
   missingLedgers: z.array(count),
   partialAccounts: z.array(digits),
-  /** Counts the lines of cut-off.jsonl, and has its SHA-256. */
+  /**
+   * The number of lines and the SHA-256 of cut-off.jsonl, which lists the requests that the
+   * promotion drops.
+   */
   cutOff: z.object({ requests: count, sha256: z.string() }),
-  /** All other servers of the former cluster. */
+  /** All other servers of the predecessor cluster. */
   formerServers: z.array(
     z.object({
       id: z.int().min(1),
@@ -57,32 +77,45 @@ const findingsSchema = z.object({
       peerAddress: z.string(),
     }),
   ),
-  /** Without an audit secret nothing is signed, and no former server stops by itself. */
+  /**
+   * Whether the cluster has an audit secret. Without one the report is unsigned, and old servers
+   * that return can't be told to stop.
+   */
   hasSecret: z.boolean(),
-  /** The newest checkpoint of the former log of epochs that the survivor has, as a signed note. */
+  /**
+   * The surviving server's newest signed checkpoint of the predecessor's log of epochs (its
+   * top-level audit log), or null.
+   */
   formerCheckpoint: z.string().nullable(),
 });
 
 const unsignedSchema = findingsSchema.extend({
   confirmation: z.string(),
-  /** The successor's id. */
+  /** The successor cluster's id. */
   clusterId,
   promotedAt: z.iso.datetime(),
   reason: z.string(),
-  /** The verifier keys of `signatures`. Only a policy tells that they are the bank's. */
+  /**
+   * The public keys that verify `signatures`. Only an auditor's policy file proves that they are
+   * the bank's.
+   */
   keys: z.array(z.string()),
 });
 
 export const reportSchema = unsignedSchema.extend({
-  /** Lines of a signed note, by the keys for bundles of the former cluster and of the successor. */
+  /**
+   * Signature lines in C2SP signed-note format, by the audit-bundle keys of the predecessor and the
+   * successor cluster.
+   */
   signatures: z.array(z.string()),
 });
 
 export type Findings = z.output<typeof findingsSchema>;
 export type UnsignedReport = z.output<typeof unsignedSchema>;
-/** The record of one promotion. */
+/** The signed record of one disaster promotion (report.json). */
 export type Report = z.output<typeof reportSchema>;
 
+/** Returns the code with which an operator confirms a promotion: a short hash of its findings. */
 export function confirmationOf(findings: Findings): string {
   const text = JSON.stringify(findingsSchema.parse(findings));
   return hash('sha256', text).slice(0, CONFIRMATION_DIGITS);
@@ -93,13 +126,19 @@ export function signReport(report: UnsignedReport, keys: readonly SignerKey[]): 
   return { ...unsignedSchema.parse(report), signatures };
 }
 
-/** Gives those of the keys that have signed. Throws `bad_signature` if the report was changed. */
+/**
+ * Returns those of `keys` that have signed the promotion report. Throws `bad_signature` if the
+ * report was changed.
+ */
 export function signersOfReport(report: Report, keys: readonly VerifierKey[]): VerifierKey[] {
   const note = { text: signedText(report), signatures: report.signatures.map(parseSignature) };
   return signersOf(note, keys).map(({ key }) => key);
 }
 
-/** Reads report.json, or what `promote --confirm --json` has printed. Throws `bad_report`. */
+/**
+ * Reads a promotion's report.json, or the output of `promote --confirm --json`. Throws
+ * `bad_report`.
+ */
 export function readReport(file: string): Report {
   try {
     return reportSchema.parse(readJsonFile(file));
@@ -109,14 +148,20 @@ export function readReport(file: string): Report {
   }
 }
 
-/** The parser's message quotes the file, which may be the audit secret that lies beside the report. */
+/**
+ * Says why a report could not be read. It avoids the JSON parser's message, which quotes the file:
+ * the user may have named the audit secret by mistake.
+ */
 function whyUnread(cause: unknown): string {
   if (cause instanceof SyntaxError) return 'it is not JSON';
   if (!(cause instanceof z.ZodError)) return (cause as Error).message;
   return `${cause.issues[0]!.path.join('.') || 'its content'} is missing or wrong`;
 }
 
-/** Parsing puts the fields into the order of the schema. */
+/**
+ * Returns the text that a report's signatures cover. Parsing puts the fields into the schema's
+ * order, which makes it canonical.
+ */
 function signedText(report: UnsignedReport): string {
   return `evenkeel promotion v1\n${hash('sha256', JSON.stringify(unsignedSchema.parse(report)))}\n`;
 }

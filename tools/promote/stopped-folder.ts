@@ -15,22 +15,27 @@ import { Log, type LogIdentity } from '../../server/core/log/log.ts';
 import { identityOf, LOCK_FILE } from '../../server/system/files/data-folder.ts';
 import { isDraft, OpenFile } from '../../server/system/files/open-file.ts';
 
-/** Nothing is flushed, so the size of new segments has no effect. */
+/**
+ * Options for opening a stopped server's log. It is never flushed, so the segment size has no
+ * effect.
+ */
 const LOG_OPTIONS = { segmentBytes: 64 << 20, cacheBytes: 4 << 20 };
 
-/** The log and the books of a stopped server. Reading them changes no byte of the folder. */
+/**
+ * Read-only access to a stopped server's log and SQLite books. No byte of its data folder changes.
+ */
 export class StoppedFolder {
   readonly path: string;
   readonly identity: LogIdentity;
-  /** What is appended stays in memory. The log must not be flushed. */
+  /** The server's write-ahead log. Appends stay in memory, and it must not be flushed. */
   readonly log: Log;
   readonly #disk: ReadOnlyDisk;
   readonly #books = new Map<number, Books>();
   readonly #release: () => void;
 
   /**
-   * No server can start on the folder until `close`. Throws `data_folder_missing`,
-   * `server_running`, and what `Log.open` throws.
+   * Opens a data folder with a shared lock, so that no server can start on it until `close`. Throws
+   * `data_folder_missing`, `server_running`, and the errors of `Log.open`.
    */
   static open(folder: string): StoppedFolder {
     const path = resolve(folder);
@@ -38,7 +43,9 @@ export class StoppedFolder {
     return new StoppedFolder(path, identity, shareLock(path));
   }
 
-  /** The caller holds the folder's lock, which `close` releases. */
+  /**
+   * Opens the log. The caller must hold the folder's lock, and `close` calls `release` to free it.
+   */
   constructor(path: string, identity: LogIdentity, release: () => void) {
     this.path = path;
     this.identity = identity;
@@ -52,7 +59,7 @@ export class StoppedFolder {
     }
   }
 
-  /** Gives null if the folder has no books of this unit. They refuse commits. */
+  /** Returns a unit's books, read-only, or null if the folder has none for that unit. */
   booksOf(unit: number): Books | null {
     const known = this.#books.get(unit);
     if (known !== undefined) return known;
@@ -84,12 +91,15 @@ export class StoppedFolder {
     return books;
   }
 
-  /** Lets the caller take the folder for itself, and go on reading. */
+  /**
+   * Releases the shared lock but keeps the files open, so that the caller can lock the folder
+   * exclusively and continue reading.
+   */
   unlock(): void {
     this.#release();
   }
 
-  /** This may be called twice. */
+  /** Closes the files and releases the lock. Idempotent. */
   close(): void {
     for (const books of this.#books.values()) books.close();
     this.#disk.close();
@@ -97,7 +107,10 @@ export class StoppedFolder {
   }
 }
 
-/** Throws `data_folder_missing` unless a server has run on this folder. */
+/**
+ * Returns the cluster, server and zone that a data folder belongs to. Throws `data_folder_missing`
+ * unless a server has run on it.
+ */
 export function identityIn(folder: string): LogIdentity {
   const identity = identityOf(folder);
   if (identity !== null) return identity;
@@ -109,7 +122,10 @@ export function booksFileOf(folder: string, unit: number): string {
   return booksFile(join(folder, 'books'), unit);
 }
 
-/** Gives null if the folder has no books of this unit. */
+/**
+ * Reads the metadata row of a unit's SQLite books. Returns null if the folder has no books for that
+ * unit.
+ */
 export function metaOf(folder: string, unit: number): Meta | null {
   const file = booksFileOf(folder, unit);
   if (!existsSync(file)) return null;
@@ -126,7 +142,10 @@ export function serverRunning(folder: string, cause: unknown): EvenkeelError {
   return new EvenkeelError('server_running', text, { cause });
 }
 
-/** A server's exclusive lock would create a journal. A reader's lock excludes it just as well. */
+/**
+ * Takes a shared SQLite lock on a data folder's lock file, and returns the function that releases
+ * it. It keeps servers out as an exclusive lock would, but creates no journal file.
+ */
 function shareLock(folder: string): () => void {
   const file = join(folder, LOCK_FILE);
   if (!existsSync(file)) return () => {};

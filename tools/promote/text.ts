@@ -7,7 +7,7 @@ export const REASON_CHARS_MAX = 1_000;
 const ACCOUNTS_NAMED = 20;
 const OVERRIDES = { both: '', alone: ' --accept-loss', ignored: ' --ignore-arbiter' } as const;
 
-/** Writes the report for people. */
+/** Formats the outcome of `evenkeel promote` for the operator, with the next steps. */
 export function outcomeText(outcome: Outcome, configFile: string, keepConfig = false): string {
   const { report } = outcome;
   const config = `--config ${shellWord(configFile)}`;

@@ -17,10 +17,13 @@ import { assertRewritable } from './config-file.ts';
 import { type Outcome, promote } from './promote.ts';
 
 const LOOK_MS = 500;
-/** The server gets this long to exit, and then its supervisor this long to start it again. */
+/** How long to wait for the server to exit before its promotion. */
 const STOP_MS_MAX = 15_000;
+/**
+ * How long to wait for a supervisor to restart the server, before starting it as a child process.
+ */
 const RESTART_MS_MAX = 6_000;
-/** After a promotion that has failed, the next one waits at least this long. */
+/** Minimum delay before a failed promotion is retried. */
 const RETRY_MS = 10_000;
 
 export interface WhenAloneOptions {
@@ -32,13 +35,15 @@ export interface WhenAloneOptions {
 }
 
 /**
- * Watches the far server, and promotes it once it has heard no other server for so long while the
- * arbiter says `both`. It never accepts loss. Runs until `signal` is aborted, and keeps no state: after
- * a crash the data folder and the arbiter tell what is left to do.
+ * Automatic failover (`promote --when-alone`). It watches the server in the remote city, and
+ * promotes it once it has heard no other server for `aloneMs` while the arbiter confirms that it
+ * has every commit. It never accepts loss.
+ * Runs until `signal` is aborted, and keeps no state: after a crash, the data folder and the
+ * arbiter show what is left to do.
  */
 export class WhenAlone {
   readonly #options: WhenAloneOptions;
-  /** The server runs as this child, if no supervisor has started it again. */
+  /** The server's process, if this process had to start it because no supervisor did. */
   #child: ChildProcess | null = null;
   #said = '';
 
@@ -49,7 +54,7 @@ export class WhenAlone {
   async run(): Promise<void> {
     const { configFile, signal, log } = this.#options;
     const first = loadConfig(configFile);
-    // What would hinder a promotion must show when the service starts, and not on the day.
+    // Whatever would prevent a promotion must fail now, at startup, and not during a disaster.
     assertRewritable(configFile, first);
     const tls = await openTls(first, log);
     tls?.watch();
@@ -113,7 +118,10 @@ export class WhenAlone {
     }
   }
 
-  /** If a supervisor is only slow, the lock on the data folder lets one of the two servers run. */
+  /**
+   * Waits for a supervisor to restart the server, and otherwise starts it as a child. If the
+   * supervisor is only slow, the data folder's lock lets just one of the two run.
+   */
   async #restart(
     { dataDir }: ServerConfig,
     ask: () => Promise<GetTopologyResponse | null>,
@@ -141,7 +149,7 @@ export class WhenAlone {
   }
 }
 
-/** Says why the server could not be promoted without loss, or null. */
+/** Returns why the server could not be promoted without loss, or null if it could. */
 function hindranceOf(view: GetTopologyResponse | null): string | null {
   if (view === null) return 'the server does not answer, and is not promoted unless it runs';
   const { arbiter, serverId } = view;

@@ -1,6 +1,6 @@
-// The bank works out an order, or a day's work, from the books as they are, and gives most transfers
-// new ids at each try. So a missing id does not show that money is missing, and a lost chain is right
-// only where all that it was worked out from is as it was.
+// The bank computes a loan order, or a day's work, from the current books, and gives most transfers
+// new ids at each attempt. So a missing id does not prove that money is missing, and a lost chain
+// may be rebooked only if everything that it was computed from is unchanged.
 
 import {
   BorrowerCode,
@@ -19,27 +19,44 @@ import type { Batch } from './batch.ts';
 import type { AskedTransfer, Chain } from './chain.ts';
 
 type Lost = Chain<AskedTransfer>;
-/** These keep a chain from being booked. */
+/**
+ * Why a lost chain of the bank's transfers must not be rebooked: the successor cluster books its
+ * own version (`replaced`), the loan has changed, or the business day is not closed there.
+ */
 type Fate = 'replaced' | 'loan_changed' | 'day_not_closed';
 
 interface Role {
-  /** A close has cuts and an epoch of the former cluster, so it is never booked. */
+  /**
+   * A loan order, end-of-day work, or the close of a business day. A close is never rebooked,
+   * because it records the predecessor cluster's cut-offs and epoch.
+   */
   readonly kind: 'order' | 'work' | 'close';
-  /** The chain was worked out from these parts of the books, and has changed those. */
+  /**
+   * Read set: keys for the parts of the books from which the chain was computed, such as a loan or
+   * a ledger's open day.
+   */
   readonly reads: readonly string[];
+  /** Write set: keys for the parts of the books that the chain changes. */
   readonly writes: readonly string[];
 }
 
 const { turn, charge, total, closed, worked, opening, limit, progress, rateTaken } = TransferCode;
 
-/** Follows the bank's chains in the order of booking, and knows where the successor has parted from them. */
+/**
+ * Decides which of the bank's lost chains (loan orders, end-of-day work) can still be rebooked. It
+ * sees them in order of booking, and tracks by read and write sets where the successor cluster's
+ * books have diverged.
+ */
 export class BankChains {
   readonly #places = new WeakMap<Lost, number>();
   #count = 0;
-  /** Each part of the books is other than it was from the chain at this place on. */
+  /** For each diverged part of the books, the position of the first chain from which it differs. */
   readonly #parted = new Map<string, number>();
 
-  /** Says why a chain must not be booked. Ask again after an earlier chain was dropped. */
+  /**
+   * Returns why one of the bank's lost chains must not be rebooked, or undefined. Call it again
+   * after an earlier chain was dropped.
+   */
   fateOf(chain: Lost, batch: Batch<AskedTransfer>): Fate | undefined {
     const role = roleOf(chain);
     if (role === null || chain.members.every((one) => batch.isPresent(one))) return undefined;
@@ -55,7 +72,7 @@ export class BankChains {
     }
     const isOutdated = isOvertaken || role.reads.some(hasParted);
     if (role.kind !== 'order') return isOutdated ? 'replaced' : undefined;
-    // A closing has no id of its caller's, and ends with a derived one.
+    // A deposit's closing has no caller-chosen id, and ends with a derived one.
     const closing = chain.members.find(({ asked }) => asked.code === TransferCode.depositClosed);
     if (batch.isPresent(closing ?? head)) return 'replaced';
     if (!isOutdated || batch.found.has(head.asked.id)) return undefined;
@@ -64,7 +81,10 @@ export class BankChains {
       : 'loan_changed';
   }
 
-  /** Notes that a chain, whose fate was asked, is not booked. */
+  /**
+   * Records that a chain is not rebooked, so that what it would have changed counts as diverged.
+   * Call `fateOf` first.
+   */
   drop(chain: Lost, batch: Batch<AskedTransfer>): void {
     const place = this.#places.get(chain);
     if (place !== undefined && !hasSameEffect(chain, batch))
@@ -77,14 +97,17 @@ export class BankChains {
   }
 }
 
-/** Gives null for a chain that is not the bank's, or that can be booked like any other. */
+/**
+ * Classifies one of the bank's chains, with its read and write sets. Returns null if it is not the
+ * bank's, or can be rebooked like any other.
+ */
 function roleOf(chain: Lost): Role | null {
   const { id, code, ledger } = chain.members[0]!.asked;
   // Another program may use the same codes.
   const isDerived = isDerivedFrom(id, dayIn(id));
   const [loan, days, work] = [loanOf(chain), `days ${ledger}`, `work ${ledger}`];
   if (loan?.startsWith('deposit ')) {
-    // An opening takes only what the ledger finds on the current account.
+    // Opening a deposit depends only on the current account's balance, which the ledger checks.
     if (code === TransferCode.depositOpened) return { kind: 'order', reads: [], writes: [loan] };
     const isEarly = chain.members.some(
       ({ asked }) =>
@@ -99,7 +122,7 @@ function roleOf(chain: Lost): Role | null {
       return { kind: 'work', reads: [loan, days], writes: [loan, work] };
     if (chain.members.some(({ asked }) => asked.code === turn))
       return { kind: 'order', reads: [loan, `open day ${ledger}`], writes: [loan] };
-    // A draw on a credit line depends only on the limit, which the ledger keeps.
+    // A draw on a credit line depends only on the limit, which the ledger enforces.
     return code === limit ? { kind: 'order', reads: [], writes: [loan] } : null;
   }
   if (!isDerived) return null;
@@ -107,7 +130,8 @@ function roleOf(chain: Lost): Role | null {
     return { kind: 'work', reads: [days], writes: [work] };
   if (code === total && (accountOf(chain, OwnCode.accrued) ?? accountOf(chain, IdEnd.accrued)))
     return { kind: 'work', reads: [days], writes: [days] };
-  // An institution that was opened again has another secret, so its loans may have other accounts.
+  // An institution that was opened again has a different secret, so its loans may have different
+  // accounts.
   if (code === opening || accountOf(chain, OwnCode.diary) === undefined) return null;
   if (code === closed) return { kind: 'close', reads: [], writes: [days] };
   if (code === TransferCode.yearEnd) return { kind: 'work', reads: [days], writes: [] };
@@ -116,7 +140,9 @@ function roleOf(chain: Lost): Role | null {
   return { kind: 'order', reads: [], writes: [] };
 }
 
-/** Names the loan or deposit that a chain is for. */
+/**
+ * Returns a key for the loan or deposit that a chain of transfers belongs to, or undefined if none.
+ */
 export function loanOf(chain: Lost): string | undefined {
   const passage = accountOf(chain, IdEnd.interest);
   if (passage !== undefined) return `deposit ${passage}`;
@@ -131,7 +157,11 @@ function accountOf({ members }: Lost, code: number): bigint | undefined {
     .find((id) => hasBankId(id, members[0]!.asked.ledger, code));
 }
 
-/** A turn or a charge takes the first of its ids that is not burnt, which may be another one in the successor. */
+/**
+ * Returns the first-choice id of each loan version record and charge in a chain. Each uses the
+ * first of its derived ids that has not failed, which may be a different one in the successor
+ * cluster.
+ */
 export function firstIdsOf({ members }: Lost): bigint[] {
   return members.flatMap(({ asked: { id, code, debitAccountId, creditAccountId, userData32 } }) => {
     const day = dayIn(id);
@@ -149,7 +179,10 @@ function dayIn(id: bigint): Day {
   return Math.floor(Number(id >> 80n) / DAY_MS);
 }
 
-/** True if the successor has booked a loan's chain again in the same turn, and from the same state. */
+/**
+ * Whether the successor cluster has already booked a loan's lost chain again, at the same loan
+ * version and from the same state.
+ */
 function hasSameEffect(chain: Lost, batch: Batch<AskedTransfer>): boolean {
   const { members } = chain;
   if (loanOf(chain) === undefined || !batch.isPresent(members[0]!)) return false;
@@ -158,7 +191,8 @@ function hasSameEffect(chain: Lost, batch: Batch<AskedTransfer>): boolean {
   if (mark === undefined) return true;
   const timeOf = (i: number): bigint => batch.found.get(members[i]!.asked.id)!.timestamp;
   if (!batch.isPresent(mark) || timeOf(at) !== timeOf(0) + BigInt(at)) return false;
-  // The mark of an instalment loan has the whole step. That of a credit line has only its number.
+  // An instalment loan's version record describes the whole event. A credit line's has only its
+  // number.
   const isStep = mark.asked.userData128 !== 0n;
   return isStep || members.every((one) => one.asked.code !== charge || batch.isPresent(one));
 }

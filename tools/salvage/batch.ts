@@ -2,7 +2,7 @@ import { isChainDone, chain as linkAll, TransferFlag } from '../../client/index.
 import type { AskedAccount, AskedTransfer, Chain, Member } from './chain.ts';
 import type { Obstacle, Verdict } from './salvage.ts';
 
-/** A look-up with notes takes no more. */
+/** Maximum number of ids in a lookup that also returns transfer notes. */
 const IDS_AT_ONCE = 2_000;
 export const SHARED_FIELDS = [
   'ledger',
@@ -15,25 +15,40 @@ export const SHARED_FIELDS = [
 
 export type Asked = AskedAccount | AskedTransfer;
 
-/** Accounts and transfers differ in these steps. */
+/**
+ * The operations of salvage (rebooking lost writes in the successor cluster) that differ between
+ * accounts and transfers.
+ */
 export interface Steps<T extends Asked> {
   readonly lookUp: (ids: readonly bigint[]) => Promise<readonly T[]>;
   compare(member: Member<T>, found: T): Pick<Verdict, 'differences' | 'successorAmount'>;
-  /** Gives what the chain needs and the successor lacks. */
+  /**
+   * Returns the prerequisite, such as a ledger, account or role, that is missing for booking this
+   * chain, if any.
+   */
   needs(chain: Chain<T>): Obstacle | undefined;
   send(events: readonly T[]): Promise<readonly { readonly status: string }[]>;
-  /** The successor has something else under these ids, so nothing may be booked on them. */
+  /**
+   * Ids under which the successor cluster has a different account or transfer. Nothing that refers
+   * to them may be booked.
+   */
   readonly taken: Set<bigint>;
 }
 
-/** Some chains of the former cluster, with the verdict on each member so far. */
+/**
+ * One request's worth of lost chains (linked accounts or transfers), with the verdict so far on
+ * whether the successor cluster has each member.
+ */
 export class Batch<T extends Asked> {
-  /** The successor had these before anything was sent. */
+  /** What the successor cluster had under the looked-up ids before anything was sent. */
   readonly found: ReadonlyMap<bigint, T>;
   readonly #steps: Steps<T>;
   readonly #verdicts = new Map<Member<T>, Verdict>();
 
-  /** Looks up the members, and `otherIds` too. */
+  /**
+   * Looks up the chains' members, and `otherIds`, in the successor cluster, and returns a batch
+   * with the first verdicts.
+   */
   static async compare<T extends Asked>(
     chains: readonly Chain<T>[],
     steps: Steps<T>,
@@ -72,7 +87,10 @@ export class Batch<T extends Asked> {
     for (const one of members) this.#verdicts.set(one, { ...this.#verdicts.get(one)!, ...more });
   }
 
-  /** Gives true if something of the chain is missing and may be sent. Otherwise it marks why not. */
+  /**
+   * Whether the chain has members that the successor cluster is missing and that may be sent. If
+   * they may not, records why in their verdicts.
+   */
   admit(chain: Chain<T>): boolean {
     const missing = this.missing(chain);
     if (missing.length === 0) return false;
@@ -81,7 +99,10 @@ export class Batch<T extends Asked> {
     return notSent === undefined;
   }
 
-  /** Sends what is missing of the chains in one request, and gives those that were refused. */
+  /**
+   * Sends the chains' missing members to the successor cluster in one request, and records the
+   * outcomes. Returns the chains that were refused.
+   */
   async send(chains: readonly Chain<T>[]): Promise<Chain<T>[]> {
     if (chains.length === 0) return [];
     const steps = this.#steps;
@@ -99,7 +120,7 @@ export class Batch<T extends Asked> {
         const found = after.get(member.asked.id);
         const { status } = own[i]!;
         if (!isDone || found === undefined) this.mark([member], { outcome: 'refused', status });
-        // A look-up shows only the first of two transfers with one id.
+        // A lookup returns only the first of two transfers with one id.
         else if (steps.compare(member, found).differences!.join() !== 'amount') {
           this.mark([member], { outcome: 'booked' });
         } else
@@ -119,12 +140,15 @@ function obstacleOf<T extends Asked>(chain: Chain<T>, missing: Member<T>[]): Obs
   if (!chain.isCommitted) return 'only_logged';
   if (!chain.isWhole) return 'chain_incomplete';
   const others = [...new Set(chain.members).difference(new Set(missing))];
-  // Programs may have sent some of the chains again that are merged here.
+  // Programs may have resent some of the chains that are merged here.
   const isApart = chain.isMerged === true && areClosed(missing) && areClosed(others);
   return others.length === 0 || isApart ? undefined : 'chain_partly_present';
 }
 
-/** True if each linked member has a next one of its own among these. */
+/**
+ * Whether these members form complete chains: each one with the flag `linked` has its own follower,
+ * at the next timestamp.
+ */
 function areClosed(members: readonly Member<Asked>[]): boolean {
   const byTime = Map.groupBy(members, ({ timestamp }) => timestamp);
   return members
@@ -132,6 +156,7 @@ function areClosed(members: readonly Member<Asked>[]): boolean {
     .every(({ timestamp }) => byTime.get(timestamp + 1n)?.pop() !== undefined);
 }
 
+/** Looks up any number of ids in the successor cluster, and returns what it has, by id. */
 export async function find<T extends Asked>(
   { lookUp }: Steps<T>,
   ids: readonly bigint[],

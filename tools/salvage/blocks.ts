@@ -2,7 +2,9 @@ import { TransferFlag } from '../../client/index.ts';
 import { BLOCKING } from '../../ledger/block.ts';
 import type { AskedTransfer } from './chain.ts';
 
-/** Only the role `compliance` may send such a transfer. */
+/**
+ * Whether a transfer sets or lifts an account block (freeze), which needs the role `compliance`.
+ */
 export function setsOrLiftsBlock({ flags }: AskedTransfer): boolean {
   return (flags & BLOCKING) !== 0;
 }

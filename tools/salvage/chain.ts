@@ -1,27 +1,44 @@
 import type { NewAccount, NewTransfer } from '../../client/index.ts';
 
-/** An account or a transfer of the former cluster. */
+/**
+ * An account or transfer recovered from the lost cluster's disks, as a member of a chain (linked
+ * events that succeed or fail together).
+ */
 export interface Member<Asked> {
-  /** The event as it is sent again. Its timestamp is 0 unless it is imported. */
+  /** The account or transfer as it is resent. Its timestamp is 0 unless it is imported. */
   readonly asked: Asked;
-  /** The former cluster gave it this timestamp. */
+  /** The timestamp that the lost cluster assigned. */
   readonly timestamp: bigint;
-  /** A transfer has booked this amount. It is absent if the disks don't tell. */
+  /**
+   * The amount that a transfer booked in the lost cluster, which may differ from the amount
+   * requested. Absent if the disks don't show it.
+   */
   readonly amount?: bigint;
-  /** The transfer had a note, which is erased, or which lies in a unit that the disks lack. */
+  /**
+   * Set if the transfer had a note that can't be resent: it was erased, or is stored in a unit that
+   * the old disks are missing.
+   */
   readonly lostNote?: 'erased' | 'missing';
 }
 
-/** Events that the former cluster has booked all or nothing. A single event is a chain of one. */
+/**
+ * Accounts or transfers that the lost cluster booked atomically, recovered from its disks. A single
+ * event is a chain of one.
+ */
 export interface Chain<Asked> {
   readonly members: readonly Member<Asked>[];
-  /** Otherwise the chain is only logged: the disks don't show that a quorum had it. */
+  /** Whether the old disks show that the chain was committed. Otherwise it was only logged. */
   readonly isCommitted: boolean;
-  /** Otherwise the chain may have members that the disks don't show. */
+  /**
+   * Whether all members were found. Otherwise the chain may have members that the old disks don't
+   * show.
+   */
   readonly isWhole: boolean;
-  /** These are several chains that the disks don't tell apart. They are booked as one. */
+  /**
+   * Whether this is several chains that the old disks can't distinguish. They are rebooked as one.
+   */
   readonly isMerged?: boolean;
-  /** This is a single pending transfer whose timeout has released it again. */
+  /** Whether this is a single pending transfer that has timed out, and so is not rebooked. */
   readonly hasExpired?: boolean;
 }
 

@@ -8,23 +8,42 @@ import type { Pause } from './old-cluster.ts';
 
 const TIMES_PER_PAUSE = 4_096;
 
-/** What one unit has of a transfer. */
+/**
+ * One unit's record of a transfer, found on the lost cluster's disks. A cross-unit transfer has
+ * several.
+ */
 export interface Part {
   readonly unit: number;
-  /** A row, or the record of a crossing that is open here or that this unit was asked to decide. */
+  /**
+   * The packed transfer: a booked row, or the record of a cross-unit transfer that is in flight
+   * here or that this unit was asked to decide.
+   */
   readonly words: Uint32Array;
-  /** The amount that was asked for, if this unit knows of another one than the record's. */
+  /**
+   * The requested amount (4 words), if this unit knows one that may differ from the record's.
+   * Otherwise null.
+   */
   readonly requested: Uint32Array | null;
-  /** The row timestamp, or the sequence of the crossing. */
+  /**
+   * Position in this unit: the row timestamp of a booked row, or else the cross-unit transfer's
+   * sequence number on its channel.
+   */
   readonly at: bigint;
-  /** The crossing goes to this unit, or comes from it if it is negative. It is 0 for a row. */
+  /**
+   * 0 for a booked row. For a cross-unit transfer, the unit that it goes to, or the negated unit
+   * that it comes from.
+   */
   readonly channel: number;
-  /** The transfer may be a member of a chain over units. It is one if all its parts say so. */
+  /**
+   * Whether the transfer may be a member of a chain that spans units. It is one if all its records
+   * say so.
+   */
   readonly isChained: boolean;
 }
 
+/** A chain of transfers, or a single one, reassembled from several units' records. */
 export interface Assembled {
-  /** Each member has its parts. */
+  /** For each transfer of the chain, its records from the various units. */
   readonly members: readonly (readonly Part[])[];
   readonly isWhole: boolean;
 }
@@ -36,28 +55,31 @@ type Stored = Record<'unit' | 'at' | 'channel' | 'isChained' | 'rowid', bigint> 
 };
 type Found = Part & Pick<Stored, 'rowid' | 'chain'>;
 
-/** One chain, or several that the rows don't tell apart. */
+/** One chain of transfers, or several that the rows can't distinguish. */
 interface Group {
   readonly members: Found[][];
   isWhole: boolean;
 }
 
-/** Members that are known to follow each other, while they are collected. */
+/** A chain being reassembled: transfers that are known to follow each other. */
 interface Draft {
   group: Group;
-  /** In each unit, and on each channel, the members lie this far from their timestamps. */
+  /**
+   * For each unit and channel: position minus timestamp, which is equal for all members of one
+   * chain.
+   */
   readonly offsets: Map<string, bigint>;
-  /** The last member so far is linked. */
+  /** Whether the last member so far has the flag `linked`, so that another must follow. */
   isOpen: boolean;
 }
 
 /**
- * Brings together what several units have of one transfer or chain. The rows may be those of hours,
- * so they lie in a temporary file, which SQLite removes however the process ends.
- *
- * No row names its chain. But the members have consecutive timestamps from the chain's first unit,
- * consecutive sequences on each channel, and consecutive events in each unit. That tells chains apart
- * to which two units have given the same timestamps. Where it does not, they are merged into one.
+ * Reassembles cross-unit transfers and chains from the records of several units. There may be hours
+ * of them, so they are kept in a temporary SQLite file, which disappears however the process ends.
+ * No row identifies its chain. But a chain's members have consecutive timestamps from its first
+ * unit, consecutive sequence numbers on each channel, and consecutive positions in each unit. That
+ * separates chains to which two units gave the same timestamps. Where it does not, they are merged
+ * into one.
  */
 export class CrossingRows {
   readonly #database = new Sqlite('');
@@ -68,7 +90,7 @@ export class CrossingRows {
   #chains = 0;
 
   constructor() {
-    // A chain that is not whole has a negative number.
+    // An incomplete chain has a negative number.
     this.#database.exec(`
       PRAGMA journal_mode = OFF;
       CREATE TABLE part (time, unit, words, requested, at, channel, isChained, chain);
@@ -88,7 +110,10 @@ export class CrossingRows {
     this.#insert.run(timeOf(words), BigInt(unit), row, amount, at, BigInt(channel), flag);
   }
 
-  /** Call this once, after all parts are added. `completeBefore` is that of `OldCluster`. */
+  /**
+   * Groups the added records into chains. Call it once, after the last `add`. A chain that starts
+   * after `completeBefore` (ns) and is known only from booked rows counts as incomplete.
+   */
   async link(completeBefore: bigint, pause: Pause): Promise<void> {
     const sql = `SELECT DISTINCT time FROM part WHERE time > ? AND isChained ORDER BY time LIMIT ${TIMES_PER_PAUSE}`;
     const timesAfter = this.#database.prepare(sql).safeIntegers().pluck();
@@ -107,11 +132,11 @@ export class CrossingRows {
         );
         for (const { group } of stuck.filter((draft) => !unsure.includes(draft))) {
           group.isWhole = false;
-          // What follows a gap would look like a chain of its own.
+          // The members after a gap would look like a chain of their own.
           doubtfulThrough = last + BigInt(EVENTS_PER_REQUEST_MAX);
         }
         const begun = left.map((parts) => {
-          // A crossing has all members of its chain.
+          // A crossing's record comes with all members of its chain.
           const isWhole = !parts.every(isRow) || (time > doubtfulThrough && time <= completeBefore);
           const group = { members: [], isWhole };
           return append({ group, offsets: new Map(), isOpen: false }, parts);
@@ -127,7 +152,7 @@ export class CrossingRows {
     for (const group of groupsOf(waiting)) this.#store({ ...group, isWhole: false });
   }
 
-  /** Gives the chain, or the single transfer, of a row that was added. */
+  /** Returns the chain, or the single transfer, to which an added row belongs. */
   chainOf(row: Uint32Array): Assembled {
     const parts = membersOf(this.#atTime.all(timeOf(row))).find(([one]) =>
       isSame(one!.words, row),
@@ -148,7 +173,10 @@ export class CrossingRows {
   }
 }
 
-/** Moves the next member of each draft out of `left`, and gives the drafts that have found theirs. */
+/**
+ * Extends each partial chain by its next member, which is removed from `left`. Returns the chains
+ * that were extended.
+ */
 function extend(drafts: readonly Draft[], left: Found[][]): Draft[] {
   const take = (draft: Draft, parts: Found[]): Draft =>
     append(draft, left.splice(left.indexOf(parts), 1)[0]!);
@@ -156,11 +184,12 @@ function extend(drafts: readonly Draft[], left: Found[][]): Draft[] {
     const next = left.find((parts) => agreements(draft, parts).includes(true));
     return next === undefined ? [] : [take(draft, next)];
   });
-  // The next member may lie in units that the chain has not touched so far.
+  // The next member may be in units that the chain has not touched so far.
   const rest = drafts.filter((draft) => !extended.includes(draft));
   const choices = rest.map((draft) => {
     const apart = left.filter((parts) => mayFollow(draft, parts));
-    // Only a post or a void crosses as a chain of one, so other unlinked members end some chain.
+    // Only a post or a void crosses as a chain of one, so any other unlinked member ends some
+    // chain.
     const ends = apart.filter(([one]) => !isLinked(one!.words, 0) && !resolves(one!.words));
     return rest.length === 1 && ends.length > 0 ? ends : apart;
   });
@@ -178,12 +207,18 @@ function agreements({ offsets }: Draft, parts: readonly Part[]): boolean[] {
     .map((part) => offsets.get(laneOf(part)) === offsetOf(part));
 }
 
-/** Nothing shows whether this member is the draft's next one. */
+/**
+ * Whether a transfer could be a partial chain's next member, with no evidence either way: it has
+ * only booked rows, in units that the chain has not touched.
+ */
 function mayFollow(draft: Draft, parts: readonly Part[]): boolean {
   return parts.every(isRow) && agreements(draft, parts).length === 0;
 }
 
-/** Each of `unsure` goes on in one of `sequels`, so one group of them all splits no chain. */
+/**
+ * Merges partial chains with their possible continuations into one group. Each of `unsure`
+ * continues in one of `sequels`, so the group splits no chain.
+ */
 function merge(unsure: readonly Draft[], sequels: readonly Draft[], all: readonly Draft[]): void {
   const groups = groupsOf([...unsure, ...sequels]);
   const merged = {
@@ -197,7 +232,10 @@ function groupsOf(drafts: readonly Draft[]): Set<Group> {
   return new Set(drafts.map(({ group }) => group));
 }
 
-/** Orders the members of merged chains as each unit has booked them, where the units agree. */
+/**
+ * Sorts the transfers of merged chains into the order in which the units booked them, as far as the
+ * units agree.
+ */
 export function inOrderOfRows(members: Assembled['members']): Assembled['members'] {
   const rows = members.flat().filter(isRow);
   rows.sort((a, b) => Number(b.at - a.at));
@@ -230,7 +268,7 @@ function offsetOf({ at, words }: Part): bigint {
   return at - timeOf(words);
 }
 
-/** Groups stored parts by their transfer. They must ascend by time. */
+/** Groups stored records by their transfer. They must be sorted by timestamp. */
 function membersOf(stored: readonly unknown[]): Found[][] {
   const members: Found[][] = [];
   let firstOfTime = 0;
@@ -252,7 +290,10 @@ function membersOf(stored: readonly unknown[]): Found[][] {
   return members;
 }
 
-/** Two transfers may share an id, but not their debit account too. */
+/**
+ * Whether two records are of the same transfer. Two transfers may share an id, but not also their
+ * debit account.
+ */
 function isSame(a: Uint32Array, b: Uint32Array): boolean {
   const { id, debitAccountId } = TransferWord;
   return sameId(a, id, b, id) && sameId(a, debitAccountId, b, debitAccountId);

@@ -9,14 +9,18 @@ import type { AskedTransfer, Chain } from './chain.ts';
 import { lookUpUnarchived } from './look-up.ts';
 import type { Line } from './salvage.ts';
 
-/** `eraseNotes` takes no more ids at once. */
+/** Maximum number of ids in one call of `eraseNotes`. */
 const IDS_AT_ONCE = 256;
-/** The transfers of an order have consecutive timestamps, and are fewer than this. */
+/**
+ * Upper bound on the time span of a loan order's transfers, which have consecutive timestamps, 1 ns
+ * apart.
+ */
 const ORDER_NS_MAX = 100n;
 
 /**
- * A loan order has its note on several transfers. If one of these is erased, this takes the note off
- * all, and adds to `erased` the copies that the successor has, under whichever ids.
+ * A loan order stores its note on several transfers. If one of them was erased, returns the chain
+ * without any of the texts, and adds to `erased` the transfers that carry the note in the successor
+ * cluster, whatever their ids.
  */
 export async function withOrderErased(
   chain: Chain<AskedTransfer>,
@@ -42,10 +46,11 @@ export async function withOrderErased(
 }
 
 /**
- * Yields a line for each transfer whose note the former cluster has erased. It is missing if the
- * successor has a text, even under another timestamp, since programs send lost transfers again.
- * No read shows whether it keeps the text of an archived transfer, so that counts as missing until the
- * erasure has answered.
+ * Reports each note erasure of the lost cluster as a line, and with `book` repeats it in the
+ * successor cluster. An erasure is `missing` if the successor has a text for that id, even with
+ * another timestamp, because programs resend lost transfers.
+ * No read shows whether an archived transfer's text is still kept, so it counts as missing until an
+ * erasure has been tried.
  */
 export async function* salvageErasures(
   transferIds: readonly bigint[],
@@ -84,7 +89,10 @@ async function withText(
   }
 }
 
-/** Gives the ids that had a text, and what has become of it. */
+/**
+ * Erases these transfers' notes in the successor cluster. Returns the ids that had a text (all of
+ * them if refused), and the outcome.
+ */
 async function erase(
   successor: Pick<EvenkeelClient, 'eraseNotes'>,
   ids: readonly bigint[],
@@ -93,7 +101,7 @@ async function erase(
     const erased = (await successor.eraseNotes(ids)).filter(({ status }) => status === 'erased');
     return [erased.map(({ id }) => id), { outcome: 'booked' }];
   } catch (error) {
-    // With four eyes the message names the request that a second person must approve.
+    // Under four eyes, the message names the request that a second person must approve.
     if (!(error instanceof ClientError) || error.code !== 'failed_precondition') throw error;
     return [ids, { outcome: 'refused', status: error.message }];
   }

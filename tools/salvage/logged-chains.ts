@@ -8,16 +8,17 @@ import type { OldUnit, Pause } from './old-cluster.ts';
 
 const READ_BYTES = 1 << 20;
 
-/** One attempt at a chain over units, which may have failed. */
+/** One attempt at a chain that spans units, as found in a unit's Raft log. It may have failed. */
 export interface LoggedChain {
-  /** The words are valid until the next chain is taken. */
+  /** The chain's packed accounts or transfers. Valid only until the next chain is yielded. */
   readonly members: Members;
   readonly askedBy: number;
 }
 
 /**
- * Yields the chains that other units have asked this one to decide since the cut, as far back as its
- * log reaches. The books don't say which chain an account or a row came in, but the log does.
+ * Yields the cross-unit chains that other units asked this one to decide after the promotion's cut,
+ * as far back as its Raft log reaches. Only the log, not the books, records which chain an account
+ * or a row belonged to.
  */
 export async function* loggedChains(
   { unit, log, keptIndex }: OldUnit,
@@ -35,7 +36,7 @@ export async function* loggedChains(
   }
 }
 
-/** The records are copies. */
+/** Returns a copy of each packed account or transfer of a logged chain. */
 export function recordsOf({ words, at, stride, count }: Members): Uint32Array[] {
   const starts = Array.from({ length: count }, (_, i) => at + i * stride);
   return starts.map((start) => words.slice(start, start + RECORD_WORDS));

@@ -1,6 +1,9 @@
 import { ArchivedError, type EvenkeelClient, type Transfer } from '../../client/index.ts';
 
-/** Leaves out archived transfers. The ledger books none of them again, and says so when they are sent. */
+/**
+ * Looks up transfers, and leaves out archived ones instead of failing. That is safe for salvage:
+ * the ledger refuses to book an archived id again.
+ */
 export async function lookUpUnarchived(
   client: Pick<EvenkeelClient, 'lookupTransfers'>,
   ids: readonly bigint[],

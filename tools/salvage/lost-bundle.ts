@@ -9,7 +9,10 @@ import { openUntouched } from '../../server/books/file/untouched.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { Report } from '../promote/report.ts';
 
-/** A bundle of all books of the former cluster, from `former-checkpoint` to its last signed epoch. */
+/**
+ * An audit bundle of the records that a disaster promotion lost, exported from the old disks: all
+ * books from the report's last checkpoint to the predecessor cluster's last signed epoch.
+ */
 export class LostBundle {
   readonly fromEpoch: number;
   readonly toEpoch: number;
@@ -17,8 +20,8 @@ export class LostBundle {
   readonly #since: readonly string[];
 
   /**
-   * `since` are further checkpoints to prove.
-   * Throws `no_seal`, and what `openLogs` throws if a log is in none of the folders.
+   * Opens the audit logs in the old data folders. `since` are further checkpoints to prove. Throws
+   * `no_seal`, and the errors of `openLogs` if a log is in none of the folders.
    */
   constructor(
     folders: readonly string[],
@@ -44,7 +47,7 @@ export class LostBundle {
     throw new EvenkeelError('no_seal', text);
   }
 
-  /** Throws what `exportBundle` throws. */
+  /** Exports the bundle's files, in chunks. Throws the errors of `exportBundle`. */
   pieces(): Iterable<BundlePart> {
     const [from, to] = [{ epoch: this.fromEpoch }, { epoch: this.toEpoch }];
     const request: BundleRequest = { scope: { kind: 'all' }, from, to, since: this.#since };

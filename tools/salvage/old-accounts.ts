@@ -25,23 +25,23 @@ interface Place {
   readonly handle: number;
 }
 
-/** Accounts that follow each other in one unit, and of which all but the last are linked. */
+/** Accounts created consecutively in one unit, of which all but the last have the flag `linked`. */
 interface Run extends Place {
   readonly timestamp: bigint;
   count: number;
-  /** The last one is linked too, so the chain goes on in another unit. */
+  /** Whether the last account is linked too, so that the chain continues in another unit. */
   isOpen: boolean;
-  /** These open runs are sent ahead of this one, in one chain. */
+  /** Unterminated runs of other units, which are sent ahead of this one in the same chain. */
   before?: Run[];
 }
 
 /**
- * Yields the accounts that were created since the cut, oldest first.
- *
- * An account does not record which chain over units it came in. The logs do, as far back as they
- * reach. Before that, linked accounts are chained to the unlinked one of another unit that was created
- * nearest in time, which creates each with the flags that it had. Accounts that the successor has would
- * fail such a chain, so they stay out of it. `lookUp` finds them.
+ * Yields the accounts that the lost cluster created since the promotion's cut, as chains. They come
+ * oldest first, except that cross-unit chains found in the logs come last.
+ * An account does not record its cross-unit chain, and the logs may not reach back far enough.
+ * Linked accounts are then chained to the unlinked account of another unit that is nearest in time,
+ * which recreates each with its original flags. Accounts that the successor cluster already has
+ * (found by `lookUp`) would fail such a chain, so they are left out of it.
  */
 export async function* oldAccounts(
   old: OldCluster,
@@ -73,7 +73,7 @@ export async function* oldAccounts(
     const members = places.map(memberAt);
     yield { members, isCommitted: places.every(isCommitted), isWhole: !run.isOpen };
   }
-  // These are never imported, and an import must come before all newer accounts.
+  // These chains come last: they are never imported, and an import must precede all newer accounts.
   yield* chains;
 }
 
@@ -87,7 +87,7 @@ function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): Run[] {
   const runs: Run[] = [];
   for (let handle = unit.fromAccount; handle < machine.accountCount; handle += 1) {
     machine.readAccount(handle, record, 0);
-    // Clearing accounts are the ledger's own, and each unit has a part of a spread account.
+    // Skip clearing accounts, and the parts of a spread account in the units that don't own it.
     if (isHighHalfMax(record, AccountWord.id) || !machine.owns(slotOf(record, 0))) continue;
     const { id, flags, timestamp } = unpackAccount(record, 0);
     if (inChains.has(id)) continue;
@@ -103,7 +103,10 @@ function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): Run[] {
   return runs;
 }
 
-/** Gives false if no run can end the open one at `i`. */
+/**
+ * Attaches the unterminated run of linked accounts at index `i` to the nearest run of another unit
+ * that can end its chain. Returns false if there is none.
+ */
 function joinNearest({ completeBefore }: OldCluster, runs: readonly Run[], i: number): boolean {
   const run = runs[i]!;
   if (run.timestamp > completeBefore) return false;
@@ -119,7 +122,10 @@ function joinNearest({ completeBefore }: OldCluster, runs: readonly Run[], i: nu
   return end !== undefined;
 }
 
-/** Gives the records of each chain of accounts that a unit was asked to decide, the newest first. */
+/**
+ * Returns the records of each chain of accounts that a unit was asked to decide, each unit's newest
+ * first.
+ */
 async function chainsInLogs({ units }: OldCluster, pause: Pause): Promise<Uint32Array[][]> {
   const chains: Uint32Array[][] = [];
   for (const unit of units) {
@@ -130,7 +136,10 @@ async function chainsInLogs({ units }: OldCluster, pause: Pause): Promise<Uint32
   return chains.reverse();
 }
 
-/** Gives the accounts of chains that their last unit has created, and an earlier one not yet. */
+/**
+ * Returns the ids of accounts in cross-unit chains that the deciding unit has accepted, but that an
+ * earlier unit has not completed yet.
+ */
 function decidedIds({ units }: OldCluster): Set<bigint> {
   const ids = new Set<bigint>();
   for (const { unit, machine } of units) {
@@ -146,7 +155,10 @@ function decidedIds({ units }: OldCluster): Set<bigint> {
   return ids;
 }
 
-/** Gives null if the disks show that this attempt has created nothing. */
+/**
+ * Rebuilds a logged cross-unit chain of accounts from what the units have. Returns null if the
+ * disks show that this attempt created nothing.
+ */
 function chainOverUnits(
   { units, completeBefore }: OldCluster,
   records: readonly Uint32Array[],
@@ -166,7 +178,8 @@ function chainOverUnits(
     } else if (decided.has(sent.asked.id)) members.push(sent);
   }
   const isWhole = members.length === records.length;
-  // Where the units fit together, an absent member means that the chain was refused.
+  // If the units' states are consistent with each other, an absent member means that the chain was
+  // refused.
   if (places.length === 0 || (!isWhole && completeBefore === TIMESTAMP_MAX)) return null;
   return { members, isCommitted: places.some(isCommitted), isWhole };
 }
@@ -181,7 +194,10 @@ function memberAt({ unit: { machine }, handle }: Place): Member<AskedAccount> {
   return memberOf(record, machine.accountLatestTransfer(handle) !== 0n);
 }
 
-/** An account with transfers was not created closed, and none was created blocked. */
+/**
+ * Turns a stored account back into the request that created it. It clears the flags that transfers
+ * set later: blocked, and closed if the account has transfers.
+ */
 function memberOf(record: Uint32Array, hasTransfers: boolean): Member<AskedAccount> {
   const account = unpackAccount(record, 0);
   const { id, ledger, code, userData128, userData64, userData32, timestamp } = account;

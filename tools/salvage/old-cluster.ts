@@ -1,12 +1,5 @@
-/**
- * This folder finds what a promotion has lost, on the disks of the former cluster, and books it in
- * the successor. It changes no disk, and keeps no state of its own: the successor's books say what is
- * done, so a run can be repeated at any point.
- *
- * This file brings each unit to the end of its longest log. old-accounts.ts and old-transfers.ts read
- * what the units have booked since the cut, as whole chains and in an order in which it can be booked
- * again. salvage.ts compares that with the successor, and sends what is missing.
- */
+// Reconstructs the lost cluster's state from its old disks, by replaying each unit to the end of
+// its newest log.
 
 import type { Ledger } from '../../client/index.ts';
 import { membersOf, votersOnly } from '../../consensus/membership.ts';
@@ -28,43 +21,52 @@ import { replayCommitted } from '../../server/core/registry/replay.ts';
 import { RegistryState } from '../../server/core/registry/state.ts';
 import { holdersOf, REGISTRY_UNIT, type Site } from '../../server/core/topology.ts';
 
-/** Reading begins this long before `resendFrom`, which allows for clocks that differ. */
+/** How long before the report's `resendFrom` salvage starts reading, to allow for clock skew. */
 const MARGIN_NS = 60_000_000_000n;
 const ENTRIES_PER_PAUSE = 256;
 
-/** Shows how far long work is, and lets the connection to the successor work. */
+/**
+ * Reports the progress of long work, and yields to the event loop so that network connections stay
+ * alive.
+ */
 export type Pause = (doing: string) => Promise<void>;
 
-/** The files of one server of the former cluster. */
+/** The log and books of one server of the cluster that was lost in a disaster. */
 export interface OldDisk {
   readonly server: ServerId;
   readonly log: Log;
-  /** Gives null if the server has no books of this unit. */
+  /** Returns a unit's SQLite books, or null if the server has none for that unit. */
   booksOf(unit: number): Books | null;
 }
 
-/** What the promotion kept, as its report says. */
+/** How much of each unit a disaster promotion kept, according to its report. */
 export interface Kept {
   readonly survivor: ServerId;
   readonly resendFrom: bigint;
-  /** The units ascend from 1. */
+  /** Where each unit was cut, in order from unit 1. */
   readonly units: readonly {
     readonly index: number;
     readonly lastRowTimestamp: bigint;
     readonly accounts: number;
-    /** The survivor's log ended here, with the entries that were cut off. */
+    /** The end of the promoted server's log, including the entries that were cut off. */
     readonly logEnd: LogPosition;
   }[];
 }
 
+/**
+ * A unit of the lost cluster, replayed to the end of its log, with the bounds of what salvage must
+ * read.
+ */
 export interface OldUnit extends Pick<StoppedUnit, 'unit' | 'machine' | 'books' | 'log'> {
-  /** The last entry that the successor has. */
+  /** Index of the last log entry that the promotion kept for the successor cluster. */
   readonly keptIndex: number;
-  /** Rows are read from this row timestamp on, and accounts from this handle on. */
+  /** Row timestamp of the first transfer row that salvage reads. */
   readonly fromRow: bigint;
+  /** Handle (creation index) of the first account that salvage reads. */
   readonly fromAccount: number;
-  /** The rows up to this row timestamp, and so many accounts, are known to be committed. */
+  /** Row timestamp up to which transfer rows are known to be committed. */
   readonly committedRow: bigint;
+  /** Number of accounts, in order of creation, that are known to be committed. */
   readonly committedAccounts: number;
 }
 
@@ -72,20 +74,27 @@ export interface OldLedger extends Ledger {
   readonly isCommitted: boolean;
 }
 
+/** The state of the cluster that was lost in a disaster, as reconstructed from its old disks. */
 export interface OldCluster {
-  /** The units that some disk has, ascending. */
+  /** The units found on the old disks, in ascending order. */
   readonly units: readonly OldUnit[];
   readonly ledgers: readonly OldLedger[];
   /**
-   * A chain over units that began before this time is seen whole, or is seen to have a gap. A later
-   * one may have members in a unit that these disks lack, or have only an older state of.
+   * Timestamp (ns) before which a cross-unit chain is either found whole or known to have a gap. A
+   * later chain may have members in a unit that the old disks lack, or have only an older state of.
    */
   readonly completeBefore: bigint;
-  /** Says for people what the disks could not give. It is empty if no other disk could add anything. */
+  /**
+   * Messages for the operator about what the old disks could not supply. Empty if no other disk
+   * could add anything.
+   */
   readonly warnings: readonly string[];
 }
 
-/** Throws `nothing_to_salvage` if no unit can be read. */
+/**
+ * Reconstructs the lost cluster's state by replaying the logs on its old disks in memory. Throws
+ * `nothing_to_salvage` if no unit can be read.
+ */
 export async function loadOldCluster(
   disks: readonly OldDisk[],
   kept: Kept,
@@ -130,7 +139,7 @@ export async function loadOldCluster(
   };
 }
 
-/** Takes the replica with the newest log that can be read. */
+/** Loads a unit from the readable replica with the newest log. Returns null if no disk has it. */
 async function loadUnit(
   unit: number,
   disks: readonly OldDisk[],
@@ -177,10 +186,10 @@ async function applyLog(
   const [committedRow, committedAccounts] = [machine.lastRowTimestamp, machine.accountCount];
   await applyThrough(Infinity);
   const from = kept.resendFrom > MARGIN_NS ? kept.resendFrom - MARGIN_NS : 0n;
-  // Imports bear timestamps of the past, so the time alone would miss them.
+  // Imports have timestamps in the past, so the time alone would miss them.
   const { index: keptIndex, lastRowTimestamp, accounts } = kept.units[unit - 1]!;
   const first = lastRowTimestamp < from ? lastRowTimestamp + 1n : from;
-  // Archived rows are in the backup, and may be deleted here.
+  // Archived rows are in the backup, and may have been deleted here.
   const archived = machine.horizon?.row ?? -1n;
   const fromRow = first > archived ? first : archived + 1n;
   const fromAccount = Math.min(accounts, machine.firstAccountFrom(from));
@@ -189,9 +198,10 @@ async function applyLog(
 }
 
 /**
- * A server notes a commit on its disk only later, so the last acknowledged entries look uncommitted
- * on every disk. But an entry that a quorum holds to the end has never lost to another one, and counts
- * as committed. The survivor's log is part of that quorum.
+ * Infers a unit's Raft commit index from the old disks. A server persists its commit index lazily,
+ * so the last acknowledged entries look uncommitted on every disk. But an entry that a quorum still
+ * holds at the end has never lost to another one, and counts as committed. The promoted server's
+ * log counts towards that quorum.
  */
 function commitOf(
   { unit, log, commit, memberships }: StoppedUnit,
@@ -202,14 +212,15 @@ function commitOf(
   const shared = new Map([...logs].map(([server, other]) => [server, sharedThrough(log, other)]));
   const noted = [...logs].map(([id, other]) => Math.min(other.hardState().commit, shared.get(id)!));
   const { index, term } = kept.units[unit - 1]!.logEnd;
-  // Entries of one term come from one leader, so of two logs that reach it one continues the other.
+  // The entries of one term come from one leader, so of two logs that reach it, one is a prefix of
+  // the other.
   const common = Math.min(index, log.lastIndex());
   if (common >= log.firstIndex() - 1 && log.term(common) === term)
     shared.set(kept.survivor, common);
 
   const holds = (id: ServerId): number => shared.get(id) ?? 0;
   const reachedBy = (logged: Membership): number => {
-    // The log names no members until they change for the first time.
+    // The log has no membership until its first change.
     const founders = topology === null ? [] : holdersOf(topology, unit);
     const membership = logged.voters.length > 0 ? logged : votersOnly(founders);
     const members = membersOf(membership);
@@ -229,7 +240,7 @@ function commitOf(
   return Math.max(commit, ...noted, ...reached);
 }
 
-/** Gives the last index at which two logs are known to agree, or 0. */
+/** Returns the last index at which two Raft logs are known to agree, or 0. */
 function sharedThrough(log: UnitLog, other: UnitLog): number {
   const first = Math.max(log.firstIndex(), other.firstIndex()) - 1;
   for (let index = Math.min(log.lastIndex(), other.lastIndex()); index >= first; index -= 1) {
@@ -238,7 +249,10 @@ function sharedThrough(log: UnitLog, other: UnitLog): number {
   return 0;
 }
 
-/** A ledger is committed if the registry has noted that, or an account was created in it. */
+/**
+ * Returns the lost cluster's ledgers from its registry's log. A ledger counts as committed if its
+ * entry is known to be, or if it has an account.
+ */
 function ledgersOf(
   disks: readonly OldDisk[],
   noted: RegistryState,

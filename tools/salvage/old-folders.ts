@@ -8,7 +8,10 @@ import { identityIn, StoppedFolder } from '../promote/stopped-folder.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import type { Kept, OldDisk } from './old-cluster.ts';
 
-/** Throws `bad_report` unless the file is as `promote` wrote it. */
+/**
+ * Reads a promotion report, and checks its confirmation code and signatures. Throws `bad_report` if
+ * it was changed.
+ */
 export function readUnchangedReport(file: string): Report {
   const report = readReport(file);
   if (confirmationOf(report) === report.confirmation && isSigned(report)) return report;
@@ -41,15 +44,16 @@ export function keptBy({ server, resendFrom, units }: Report): Kept {
 }
 
 /**
- * Runs `work` on the data folders of former servers, on which no server can start meanwhile. Throws
- * `other_cluster`, and what `StoppedFolder.open` throws.
+ * Opens the data folders of the lost cluster's servers read-only, and runs `work` on them. No
+ * server can start on them meanwhile. Throws `other_cluster`, and the errors of
+ * `StoppedFolder.open`.
  */
 export async function withOldFolders<T>(
   named: readonly string[],
   { formerClusterId, clusterId: successorId }: Report,
   work: (folders: readonly StoppedFolder[]) => Promise<T>,
 ): Promise<T> {
-  // The folders of 'up' have a server's data one level down.
+  // The folders of `evenkeel up` have a server's data one level down.
   const paths = named.map((path) =>
     identityOf(path) === null && identityOf(join(path, 'data')) !== null
       ? join(path, 'data')

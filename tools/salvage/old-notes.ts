@@ -19,12 +19,17 @@ import type { OldUnit } from './old-cluster.ts';
 
 const ERASURES_AT_ONCE = 4_096;
 
-/** The notes of the former cluster, in its books and in the entries that these lack. */
+/**
+ * The lost cluster's transfer notes, both in its SQLite books and in the log entries that were not
+ * written back yet.
+ */
 export class OldNotes {
-  /** The notes of these transfers were erased since the cut, or shortly before it. */
+  /**
+   * Ids of the transfers whose notes were erased after the promotion's cut, or shortly before it.
+   */
   readonly erased = new Set<bigint>();
   readonly #units: readonly OldUnit[];
-  /** These notes are newer than the books, or were erased since. */
+  /** Notes that were added or erased after the books' last write-back, by note key. */
   readonly #unfolded = new Map<string, Uint32Array>();
 
   constructor(units: readonly OldUnit[]) {
@@ -35,7 +40,10 @@ export class OldNotes {
     }
   }
 
-  /** Gives the note of a noted transfer, or null if its unit is not on these disks. */
+  /**
+   * Returns the note of a packed transfer that has one, or null if the unit that stores it is not
+   * on the old disks.
+   */
   of(transfer: Uint32Array): Note | null {
     const { id, timestamp } = TransferWord;
     const key = concat([

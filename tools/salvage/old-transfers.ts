@@ -44,28 +44,35 @@ import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
 import type { OldNotes } from './old-notes.ts';
 
 const ROWS_AT_ONCE = 1_024;
-/** A transfer with the longest note fills a request as much as this many without one. */
+/**
+ * A transfer with the longest note takes as much of a request as this number of transfers without
+ * one.
+ */
 const NOTED_SIZE = 11;
 
-/** A chain whose row is the next one of some unit. */
+/** The chain of transfers at the front of one unit's queue of rows to be rebooked. */
 interface Head extends Assembled {
-  /** That row has this row timestamp. */
+  /** Row timestamp of the queue's front row. */
   readonly at: bigint;
   readonly rows: readonly Part[];
-  /** The chain began in the first of these units, and was decided in the last. */
+  /** The unit in which the chain began. */
   readonly first: number;
+  /** The unit that decided the chain. */
   readonly last: number;
-  /** In each unit all rows before this row timestamp must go ahead of the chain. */
+  /**
+   * Ordering constraint: for each unit, the row timestamp before which all its rows must be
+   * rebooked ahead of this chain.
+   */
   readonly after: ReadonlyMap<number, bigint>;
 }
 
 /**
- * Yields the transfers that were booked since the cut, in an order in which they have the same
- * results again. Throws what the books throw if a row is corrupt.
- *
- * Timestamps don't give that order, since each unit has its own clock. The rows of each unit do. A
- * transfer between units has its row in the first unit only after the decision, but no result there
- * has depended on it since it began. So it may go as soon as that unit has passed its beginning.
+ * Yields the transfers that the lost cluster booked since the promotion's cut, as chains, in an
+ * order in which rebooking gives the same results. Throws if a row is corrupt.
+ * Timestamps don't give that order, because each unit has its own clock, but each unit's row order
+ * does. A cross-unit transfer gets its row in the originating unit only after the decision, yet no
+ * result there has depended on it since it began. So it may be yielded as soon as that unit's queue
+ * has passed its beginning.
  */
 export async function* oldTransfers(
   old: OldCluster,
@@ -95,20 +102,24 @@ function nextOf(queues: ReadonlyMap<number, Queue>): Head | null {
   heads.sort((a, b) => Number(a.at - b.at));
   return (
     heads.find((head) => head.after.keys().every((unit) => hasPassed(head, unit))) ??
-    // No row says when a chain reached a unit in the middle of its way, so two may wait for each other.
+    // No row records when a chain reached a unit in the middle of its route, so two chains may wait
+    // for each other.
     heads.find((head) => hasPassed(head, head.first) && hasPassed(head, head.last)) ??
     heads[0] ??
     null
   );
 }
 
-/** The transfers of one unit that have not been yielded yet. */
+/** One unit's lost transfers that have not been yielded yet, in row order. */
 class Queue {
   readonly unit: OldUnit;
   head: Head | null = null;
   readonly #crossings: CrossingRows;
   readonly #rows: Iterator<Part, undefined>;
-  /** These later rows have gone with their chain already. Each was an open crossing at the head's time. */
+  /**
+   * Row timestamps of later rows that were already yielded with their cross-unit chain, which was
+   * still in flight at the front row's time.
+   */
   readonly #gone = new Set<bigint>();
 
   constructor(unit: OldUnit, crossings: CrossingRows) {
@@ -180,7 +191,11 @@ function* pagesOf(unit: OldUnit): Generator<Part[], undefined> {
   }
 }
 
-/** Crossings add to what some unit has booked. One without any row is never yielded. */
+/**
+ * Adds a unit's records of cross-unit transfers to `crossings`: booked rows, chains in its log, and
+ * transfers in flight. The last two only complete a chain that has a row somewhere; one without any
+ * row is never yielded.
+ */
 async function addCrossings(crossings: CrossingRows, unit: OldUnit, pause: Pause): Promise<void> {
   let count = 0;
   for (const page of pagesOf(unit)) {
@@ -236,7 +251,10 @@ function chainOf(
   };
 }
 
-/** Of an erased note the value day is sent again. A block needs a reason, so it gets this one. */
+/**
+ * Placeholder for the reason of an account block (freeze) whose note was erased, because a block
+ * can't be booked without a reason.
+ */
 const ERASED_REASON = 'The reason was erased.';
 
 function withNote(parts: readonly Part[], notes: OldNotes): Member<AskedTransfer> {

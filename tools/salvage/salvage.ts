@@ -9,9 +9,13 @@ import { OldNotes } from './old-notes.ts';
 import { oldTransfers } from './old-transfers.ts';
 import { Transfers } from './transfers.ts';
 
-/** A request takes further chains up to this many events. One with a note counts twice, to stay below 1 MiB. */
+/**
+ * Number of events up to which chains are batched into one request. An event with a note counts
+ * twice, to stay below 1 MiB.
+ */
 const EVENTS_AT_ONCE = 1_000;
 
+/** The client methods with which salvage reads and books in the successor cluster. */
 export type Successor = Pick<
   EvenkeelClient,
   | 'ledgers'
@@ -24,7 +28,7 @@ export type Successor = Pick<
   | 'eraseNotes'
 >;
 
-/** Says why something that is missing is not sent. */
+/** Why salvage does not send something that the successor cluster is missing. */
 export type Obstacle =
   | 'only_logged'
   | 'chain_incomplete'
@@ -40,24 +44,30 @@ export type Obstacle =
   | 'loan_changed'
   | 'day_not_closed';
 
+/**
+ * What salvage found in the successor cluster for one item of the lost cluster, and what it did.
+ */
 export interface Verdict {
   /**
-   * This is how the successor had it before this run. What is `replaced` belongs to an order or to a
-   * day's work that the bank books itself in the successor, with other ids or amounts.
+   * Whether the successor cluster had the item before this run. `replaced` means that it belongs to
+   * a loan order or end-of-day work that the bank books anew there, with other ids or amounts.
    */
   readonly state: 'present' | 'missing' | 'different' | 'replaced';
   readonly committed: boolean;
-  /** The successor has other values in these fields. */
+  /** Names of the fields in which the successor cluster's version differs. */
   readonly differences?: readonly string[];
-  /** The successor has booked this amount, which is not that of the former cluster. */
+  /** The amount that the successor cluster booked, if it differs from the lost cluster's. */
   readonly successorAmount?: bigint;
   readonly notSent?: Obstacle;
   readonly outcome?: 'booked' | 'booked_other_amount' | 'refused';
-  /** The successor's reason for a refusal. */
+  /** The successor cluster's reason for a refusal. */
   readonly status?: string;
 }
 
-/** One thing that the former cluster had, and what has become of it. */
+/**
+ * One line of salvage's report: a ledger, account, transfer or note erasure of the lost cluster,
+ * and its fate in the successor.
+ */
 export type Line = Verdict &
   (
     | { readonly kind: 'ledger'; readonly asked: Ledger }
@@ -66,17 +76,21 @@ export type Line = Verdict &
     | ({ readonly kind: 'transfer' } & Member<AskedTransfer>)
   );
 
-/** True if the successor lacks this, or has it otherwise, and sending it does not mend that. */
+/**
+ * Whether a line needs an operator's decision: the item is missing or different in the successor
+ * cluster, and resending does not fix that.
+ */
 export function needsPerson({ state, notSent, outcome }: Line): boolean {
   if (notSent !== undefined) return notSent !== 'expired';
   return state === 'different' || (outcome !== undefined && outcome !== 'booked');
 }
 
 /**
- * Compares ledgers, accounts, transfers and erasures with the successor, and yields a line for each.
- * With `books` it sends what is missing and committed, one request after the other. Blocks, their
- * lifts and erasures are sent only if the caller `complies`, that is, has the role `compliance`.
- * Likewise overdrawing transfers need a caller that `overdraws`.
+ * Compares the lost cluster's ledgers, accounts, transfers and note erasures with the successor
+ * cluster, and yields report lines. With `book` it resends what is missing and was committed, one
+ * request at a time.
+ * Account blocks, their lifts and erasures are sent only with `mayBlock` (the role `compliance`),
+ * and overdrawing transfers only with `mayOverdraw`.
  */
 export async function* salvage(
   old: OldCluster,
@@ -95,7 +109,8 @@ export async function* salvage(
     if (books) await batch.send(wanted);
     const verdicts = batch.verdicts();
     yield* verdicts.map((verdict) => ({ kind: 'account' as const, ...verdict }));
-    // The promotion may have cut a spread account in two. Sending it again adds the other parts.
+    // The promotion may have kept only some parts of a spread account. Resending it adds the
+    // others.
     const spread = verdicts.filter(
       ({ state, asked }) => state === 'present' && asked.flags === AccountFlag.spread,
     );
@@ -114,7 +129,10 @@ export async function* salvage(
   yield* salvageErasures([...notes.erased], successor, { books, complies: complies || !books });
 }
 
-/** Only ledgers that are not present get a line. `usable` gets those in which accounts may be created. */
+/**
+ * Yields a line for each ledger that is missing or different in the successor cluster, and with
+ * `book` creates the missing ones. Adds to `usable` the ledgers in which accounts may be created.
+ */
 async function* salvageLedgers(
   ledgers: readonly OldLedger[],
   successor: Successor,
@@ -146,7 +164,7 @@ async function* salvageLedgers(
         found.currencyCode === asked.currencyCode
       )
         continue;
-      // A ledger gets its code only once, and may get it later than its name.
+      // A ledger's currency code is set only once, possibly later than its name.
       if (found.currencyCode !== undefined)
         yield { ...line, state: 'different', differences: ['currencyCode'] };
       else {
@@ -161,7 +179,7 @@ async function* salvageLedgers(
 }
 
 function accountSteps(successor: Successor, ledgers: ReadonlySet<number>): Steps<AskedAccount> {
-  // Transfers close, open and block an account later.
+  // Ignore the flags that transfers change later: closed and blocked.
   const opened = (one: AskedAccount): AskedAccount => ({
     ...one,
     flags: one.flags & ~AccountFlag.closed & ~BLOCKED,
@@ -180,7 +198,10 @@ function accountSteps(successor: Successor, ledgers: ReadonlySet<number>): Steps
   };
 }
 
-/** Groups chains into requests. Imports go one by one, since their units must get them in order. */
+/**
+ * Batches chains into requests. Each imported chain gets its own, because its unit must receive
+ * imports in order.
+ */
 async function* requestsOf<T extends Asked>(
   chains: AsyncIterable<Chain<T>>,
 ): AsyncGenerator<Chain<T>[]> {

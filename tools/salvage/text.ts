@@ -29,7 +29,7 @@ const VERBS = [
   [TransferFlag.pending, 'reserves '],
 ] as const;
 
-/** Counts lines. */
+/** Counts the lines of salvage's report by outcome, for its summary. */
 export class Tally {
   readonly counts = {
     present: 0,
@@ -96,7 +96,10 @@ function subjectOf(line: Line, money: (minor: bigint) => string): string {
   return `${head}  ${verb}${money(line.amount ?? amount)} ${accounts}`;
 }
 
-/** The fields of the event stand beside the verdict, with the amount that the former cluster booked. */
+/**
+ * Flattens a line of salvage's report for `--json`. A transfer's `amount` is what the lost cluster
+ * booked, if known, and `requestedAmount` what was requested.
+ */
 export function lineFields(line: Line): object {
   const { asked, ...verdict } = line;
   const requested = line.kind === 'transfer' && { requestedAmount: line.asked.amount };

@@ -24,7 +24,10 @@ const OBSTACLES: Readonly<Record<string, Obstacle>> = {
   credit_account_blocked: 'account_blocked',
 };
 
-/** Compares the former cluster's transfers with the successor, and books what is missing. */
+/**
+ * Compares the lost cluster's transfers with the successor cluster, and rebooks those that are
+ * missing.
+ */
 export class Transfers {
   readonly #successor: Successor;
   readonly #steps: Steps<AskedTransfer>;
@@ -32,7 +35,10 @@ export class Transfers {
   readonly #books: boolean;
   readonly #bank = new BankChains();
 
-  /** `erased` gets further transfers whose notes the successor must erase. */
+  /**
+   * `takenAccounts` are ids under which the successor cluster has a different account. Further
+   * transfers whose notes it must erase are added to `erased`.
+   */
   constructor(
     successor: Successor,
     takenAccounts: ReadonlySet<bigint>,
@@ -45,7 +51,10 @@ export class Transfers {
     this.#books = options.books;
   }
 
-  /** The chains must come in the order of booking, and fit one request. */
+  /**
+   * Compares lost chains with the successor cluster, rebooks them if so configured, and returns a
+   * verdict for each transfer. The chains must be in order of booking, and fit in one request.
+   */
   async settle(lost: readonly Lost[]): Promise<(Member<AskedTransfer> & Verdict)[]> {
     const chains: Lost[] = [];
     for (const chain of lost)
@@ -54,7 +63,7 @@ export class Transfers {
     const wanted = chains.filter((chain) => this.#admit(batch, chain));
     if (this.#books) await this.#book(batch, wanted);
     return batch.verdicts().map((line) => {
-      // The successor may have erased the note, which no list must bring back.
+      // If the successor has erased the note, the report must not reveal it.
       const { note: _, ...asked } = line.asked;
       const isHidden = line.state === 'replaced' || batch.found.get(asked.id)?.note?.erased;
       return isHidden ? { ...line, asked } : line;
@@ -71,7 +80,10 @@ export class Transfers {
     return false;
   }
 
-  /** Sends the chains that pass a trial. After a refusal the trials begin anew, with one chain. */
+  /**
+   * Sends the chains that pass a dry run. After a refusal the batch size restarts at 1 chain, and
+   * then doubles.
+   */
   async #book(batch: Batch<AskedTransfer>, chains: readonly Lost[]): Promise<void> {
     const eventsOf = (chain: Lost): AskedTransfer[] =>
       batch.missing(chain).map(({ asked }) => asked);
@@ -102,7 +114,10 @@ function markRefused(batch: Batch<AskedTransfer>, chain: Lost, refusal: Refusal)
   }
 }
 
-/** Ends before a loan's second chain, which must not be booked if a live order takes the turn of the first. */
+/**
+ * Returns the longest prefix with at most one chain per loan. A loan's second chain must wait: it
+ * can't be booked if a live order takes the first one's version number.
+ */
 function ofDifferentLoans(chains: readonly Lost[]): readonly Lost[] {
   const loans = chains.map(loanOf);
   const second = loans.findIndex((loan, i) => loan !== undefined && loans.indexOf(loan) < i);
@@ -119,12 +134,12 @@ function transferSteps(
   return {
     lookUp: (ids) => lookUpUnarchived(successor, ids, true),
     compare({ asked, amount, lostNote }, stored) {
-      // Chains that were merged have all members linked but the last.
+      // Merged chains were booked with all members linked except the last, so ignore that flag.
       const found = {
         ...stored,
         flags: (stored.flags & ~noted & ~linked) | (asked.flags & linked),
       };
-      // A post or void takes what it leaves out from its pending transfer.
+      // A post or void inherits the fields that it leaves 0 from its pending transfer.
       const differences: string[] = differing(asked, found, [
         ...SHARED_FIELDS,
         ...TRANSFER_FIELDS,

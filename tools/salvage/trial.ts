@@ -1,5 +1,6 @@
-// A transfer that is refused for lack of money, or for a block, a closed account or a missing one,
-// burns its id and can never be booked. So the successor is asked first, by requests that can't succeed.
+// Dry runs for salvage. A transfer that is refused for insufficient funds, or for a blocked, closed
+// or missing account, leaves a failed id that can never be booked. So the successor cluster is
+// probed first, with requests that can't succeed.
 
 import { id, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { EVENTS_PER_REQUEST_MAX } from '../../ledger/layout.ts';
@@ -16,8 +17,9 @@ export interface Refusal {
 const { linked, imported } = TransferFlag;
 
 /**
- * Gives the ids that are burnt or archived, each with its status. The ledger tests the id first, and
- * then refuses a timeout on a plain transfer without using the id up.
+ * Returns the transfers' ids that can't be booked, because they have failed before, are archived or
+ * exist, each with its status. It sends probes with a timeout but no flag `pending`: the ledger
+ * checks the id first, and then refuses the probe without using up the id.
  */
 export async function unusableIds(
   successor: Sender,
@@ -29,7 +31,10 @@ export async function unusableIds(
   return new Map(statuses.filter(([, status]) => /^(id_|exists)/.test(status)));
 }
 
-/** Gives the first of the transfers that the successor would refuse if they came in this order. */
+/**
+ * Returns the first transfer that the successor cluster would refuse if they were sent in this
+ * order, or null. It is a dry run, and books nothing.
+ */
 export async function firstRefusal(
   successor: Sender,
   transfers: readonly AskedTransfer[],
@@ -41,7 +46,10 @@ export async function firstRefusal(
   return earlier ?? (transfer ? { transfer, status: unusable.get(transfer.id)! } : null);
 }
 
-/** The copies have new ids and no notes, and their chain has no end, so none is ever booked. */
+/**
+ * Dry-runs transfers, and returns the first refusal. It sends copies with new ids and without their
+ * notes, in a chain that is left open, so none is ever booked.
+ */
 async function tryCopies(
   successor: Sender,
   transfers: readonly AskedTransfer[],
