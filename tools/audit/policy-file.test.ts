@@ -14,7 +14,7 @@ const server = (serverId: number, zone: string) => ({
   generations: 1,
 });
 
-it('asks for two zones, however many servers each has, and keeps who does not answer', () => {
+it("requires two zones, however many servers each has, and keeps servers that don't respond", () => {
   const whole = policyText([server(1, 'hz1'), server(2, 'hz1'), server(3, 'hz2')], '');
   const text = policyText([server(1, 'hz1')], whole);
   expect(text).toBe(whole);
@@ -25,7 +25,7 @@ it('asks for two zones, however many servers each has, and keeps who does not an
   expect(isQuorum(new Set([two!, three!]), policy)).toBe(true);
 });
 
-it('is content with the one zone of a trial', () => {
+it('accepts one zone if the cluster has only one', () => {
   const policy = parsePolicy(Buffer.from(policyText([server(1, 'hz1')], '')));
   expect(isQuorum(new Set(), policy)).toBe(false);
   expect(isQuorum(new Set(policy.witnesses.values()), policy)).toBe(true);
@@ -75,7 +75,7 @@ const withFourthDown = (memories: Readonly<Record<string, string[]>>) =>
     return { ...keysAt(address), otherCosignerKeys };
   });
 
-it('names a server that is down by the key that two zones remember', async () => {
+it('includes a server that is down, with the key that two zones remember', async () => {
   const { policy, missingServerIds } = await withFourthDown({
     a: [KEY_OF_D],
     b: [],

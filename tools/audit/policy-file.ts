@@ -12,7 +12,10 @@ const HEAD = `# Whose signatures make a checkpoint of this cluster's audit log v
 # As C2SP's tlog-policy. Give it to auditors by a way of its own, not with what they are to check.
 `;
 
-/** A checkpoint needs servers of this many zones, and so does a key that its server can't tell. */
+/**
+ * Number of zones whose servers must sign an audit-log checkpoint. As many zones must agree on the
+ * key of a server that does not respond.
+ */
 const ZONES_MIN = 2;
 
 interface Member {
@@ -23,15 +26,18 @@ interface Member {
 
 export interface Policy {
   readonly policy: string;
-  /** The policy lacks these servers, so their signatures count for nothing under it. */
+  /**
+   * Servers whose keys could not be obtained. The policy omits them, so their signatures don't
+   * count.
+   */
   readonly missingServerIds: readonly number[];
-  /** Tells of each server that has not answered. */
+  /** A warning for each server that did not respond. */
   readonly notes: readonly string[];
 }
 
 /**
- * Writes the policy of a cluster out by what its servers say of their keys. Witnesses of the
- * `former` policy that have not answered stay.
+ * Formats the policy file (C2SP tlog-policy) with which auditors verify the cluster's checkpoints.
+ * Witnesses in the `previous` policy text are kept, unless `servers` has their current key.
  */
 export function policyText(servers: readonly ServerKeys[], former: string): string {
   const witnesses = new Map<string, { readonly zone: string; readonly key: string }>();
@@ -57,14 +63,17 @@ export function policyText(servers: readonly ServerKeys[], former: string): stri
   return `${HEAD}${lines.join('\n')}\n`;
 }
 
+/** Creates or updates the audit policy file with these servers' keys. */
 export function writePolicy(file: string, servers: readonly ServerKeys[]): void {
   const former = existsSync(file) ? readFileSync(file, 'utf8') : '';
   writeWholeText(dirname(file), basename(file), policyText(servers, former));
 }
 
 /**
- * Zones come from the registry. Servers of one zone could otherwise claim different ones, and count
- * as two witnesses.
+ * Asks every server for its public keys, and builds the policy with which auditors verify the
+ * cluster's checkpoints. Throws unless servers of 2 zones respond (1 in a cluster of one zone).
+ * Each server's zone is taken from `servers` (the cluster registry), not from its response.
+ * Otherwise servers of one zone could claim different zones, and count as two witnesses.
  */
 export async function policyOf(
   servers: readonly Member[],
@@ -93,7 +102,7 @@ export async function policyOf(
     });
   }
   const other = told.find(({ logKeys }) => logKeys.join() !== told[0]!.logKeys.join());
-  // A single server could name a key of its own.
+  // All responses must agree, or a single server could put a log key of its own into the policy.
   if (other !== undefined) {
     const text = `server ${other.serverId} does not name the same keys of the logs as server ${told[0]!.serverId}: all need the same secret file`;
     throw new FailedError(text);
@@ -113,7 +122,10 @@ export async function policyOf(
   return { policy: `${policyText(witnesses, '')}${lacks.join('')}`, missingServerIds, notes };
 }
 
-/** Gives the key of a server if servers of two zones remember it, and none remembers another. */
+/**
+ * Returns the cosigning key of a server that is down, as the other servers remember it. Returns
+ * null unless servers of 2 zones remember it and none remembers a different key.
+ */
 function rememberedKey(told: readonly ServerKeys[], id: number, zone: string): string | null {
   const memories = told.flatMap((server) => {
     const name = cosignerName(server.clusterId, zone, id);

@@ -4,7 +4,10 @@ import { EPOCHS_LOG, storeFile } from '../../server/audit/log/store.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { placesOf } from '../local/cluster-folder.ts';
 
-/** Opens the audit logs that a cluster on this machine has left in its folder. */
+/**
+ * Opens the audit logs in the folder of a stopped local cluster. Throws `no_audit_log` and
+ * `data_folder_read_only`.
+ */
 export function openStoppedCluster(folder: string): OpenLogs {
   const places = placesOf(folder);
   if (!places.some(({ dataDir }) => existsSync(storeFile(dataDir, EPOCHS_LOG))))
@@ -12,7 +15,8 @@ export function openStoppedCluster(folder: string): OpenLogs {
   try {
     return openLogs(places);
   } catch (cause) {
-    // SQLite can't read files where it can't write beside them, and says so in words that help nobody.
+    // SQLite needs to create files beside a database even to read it, and its own error doesn't say
+    // so.
     const { code } = cause as { code?: unknown };
     if (!/^SQLITE_(READONLY|CANTOPEN)/.test(String(code))) throw cause;
     const text = `${folder} is not writable, which SQLite needs in order to read it: use a copy of the whole folder, or run as another user`;

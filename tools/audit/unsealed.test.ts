@@ -3,13 +3,13 @@ import { MadeUpUnit, madeUpLogs, slotsOf } from '../../server/audit/testing/made
 import { smallBank } from '../../server/audit/testing/small-bank.ts';
 import { unsealedText } from './unsealed.ts';
 
-it('counts what a killed cluster has booked behind its last seal', () => {
+it('counts what a killed cluster has booked after its last seal', () => {
   expect(unsealedText(madeUpLogs(smallBank(), 2))).toMatch(/: 1 in unit 1\. /);
   // Nothing is signed of the seal of epoch 2.
   expect(unsealedText(madeUpLogs(smallBank(), 1))).toMatch(/: 5 in unit 1\. /);
 });
 
-it('has nothing to say of one that was stopped', () => {
+it('gives no warning for a cluster that was stopped cleanly', () => {
   const unit = new MadeUpUnit(1, slotsOf());
   unit.account(1n);
   unit.account(2n);

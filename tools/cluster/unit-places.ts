@@ -1,39 +1,55 @@
 import type { Topology, TopologyUnit } from '../../client/index.ts';
 
-/** A server must be this near to the end of the log before it may vote. */
+/**
+ * Maximum lag, in log entries behind the commit index, at which a replica counts as caught up. A
+ * server must be this close before it may vote.
+ */
 const CLOSE_ENTRIES = 64;
 
-/** Where a unit lives. No single server knows all of it, for each tells of its own copies alone. */
+/**
+ * A unit's placement on servers and the state of its replicas. It is combined from several servers'
+ * responses, because each reports only its own replicas.
+ */
 export interface UnitPlace {
   readonly id: number;
-  /** False while the unit is on all servers. */
+  /** Whether the unit has an explicit placement. Without one it is on all servers. */
   readonly isPlaced: boolean;
-  /** The registry lists these servers now. */
+  /** Ids of the servers that the cluster registry currently assigns to the unit. */
   readonly servers: readonly number[];
-  /** The unit has these servers once all moves are done. */
+  /** Ids of the servers that the unit will have once all moves are done. */
   readonly goal: readonly number[];
-  /** The unit is limited to these zones. The list is empty if any zone will do. */
+  /** The zones to which the unit is restricted. Empty if any zone will do. */
   readonly zones: readonly string[];
-  /** These servers are to have a copy: those of the list, and the keepers. */
+  /**
+   * Ids of the servers that should have a replica: `servers`, plus the full replicas, which hold
+   * every unit.
+   */
   readonly holders: readonly number[];
-  /** True while the registry has a move under way or due. */
+  /** Whether a move of one of the unit's replicas is in progress or due. */
   readonly isMoving: boolean;
-  /** These servers answer, and have a copy that is close to the end of the log. */
+  /** Ids of the servers that responded and whose replica is caught up. */
   readonly level: readonly number[];
-  /** This replica knows most of the unit. It is undefined if no server with a copy answers. */
+  /**
+   * The unit as its most up-to-date replica reports it. Undefined if no server with a replica
+   * responded.
+   */
   readonly latest: TopologyUnit | undefined;
 }
 
-/** Picks the answer that knows the registry best: its leader's, or else the first. */
+/**
+ * Returns the response with the most current view of the cluster registry: its leader's, or else
+ * the first.
+ */
 export function registryViewOf(views: readonly Topology[]): Topology {
   const isLeader = (view: Topology) => view.serverId === view.registryLeaderServerId;
   const followers = (view: Topology) =>
     views.filter((other) => other.registryLeaderServerId === view.serverId).length;
-  // A leader that is cut off may not know yet that it has a successor.
+  // A partitioned leader may not know that it was replaced, so prefer the one that most servers
+  // follow.
   return views.filter(isLeader).toSorted((a, b) => followers(b) - followers(a))[0] ?? views[0]!;
 }
 
-/** Puts the answers of one or more servers together. */
+/** Combines the topologies reported by one or more servers into each unit's placement. */
 export function unitPlaces(views: readonly Topology[]): UnitPlace[] {
   const { units, servers: members, keepers } = registryViewOf(views);
   const all = members.map(({ id }) => id);
@@ -57,7 +73,10 @@ export function unitPlaces(views: readonly Topology[]): UnitPlace[] {
   });
 }
 
-/** Lists the copies of a unit. The one of the latest term comes first, and in it the leader. */
+/**
+ * Returns a unit's replicas, most up to date first: by term, then the leader, then by applied
+ * index.
+ */
 export function copiesOf(views: readonly Topology[], id: number) {
   const leads = ({ role }: TopologyUnit) => Number(role === 'leader');
   return views
@@ -71,8 +90,8 @@ export function copiesOf(views: readonly Topology[], id: number) {
 }
 
 /**
- * True if no move is due, and the unit is led and replicated on its holders alone. Those among them
- * that are `answering` must have caught up.
+ * Whether a unit's placement is stable: no move is due, it has a leader, all its Raft members
+ * should have a replica, and each `answering` server that should have one has caught up.
  */
 export function isSettled(place: UnitPlace, answering: readonly number[]): boolean {
   const { isMoving, latest, holders, level } = place;

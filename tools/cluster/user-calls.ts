@@ -18,29 +18,35 @@ import {
   pathOf,
 } from '../../server/system/net/server-calls.ts';
 
-/** A user shows these to servers. They are options of the client too. */
+/** The credentials that a command presents to servers. The client takes the same options. */
 export interface UserCredentials {
   readonly tls?: TlsOptions | undefined;
   readonly token?: (() => string) | undefined;
-  /** Servers of any other cluster refuse the calls. */
+  /** The expected cluster. Servers of any other cluster refuse the calls. */
   readonly clusterId?: string;
 }
 
-/** A server is lost if it leaves a ping unanswered for this long. A long export is then in vain. */
+/**
+ * Keepalive timeout: a server that leaves a ping unanswered for this long is considered dead. It is
+ * generous, because that aborts a long export.
+ */
 const SILENCE_MS = 10_000;
-/** A stream waits this long for a connection. The connection goes on opening for a later try. */
+/**
+ * How long a streaming call waits for its connection. The connection keeps opening for a later
+ * attempt.
+ */
 const OPEN_MS = 1_500;
-/** This many messages of a stream may wait for their reader. The server must then wait as well. */
+/** Number of unread messages at which a stream is paused, for backpressure on the server. */
 const WAITING_MAX = 4;
-/** Node fires a longer timer at once. */
+/** The longest delay that Node's timers support. A longer one fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** Has `code` and `details` as the ServiceError of grpc-js does. */
+/** A failed gRPC call. It has `code` and `details` like the ServiceError of grpc-js. */
 export class CallError extends Error {
   override readonly name = 'CallError';
   readonly code: number;
   readonly details: string;
-  /** The server has refused the call, and names these servers for it. */
+  /** Addresses of other servers to try, if the server refused the call and named some. */
   readonly servers: readonly string[] | undefined;
 
   constructor(address: string, { code, details, servers }: CallEnd) {
@@ -53,14 +59,18 @@ export class CallError extends Error {
 }
 
 /**
- * Makes the calls that the client has no method for, over the client's connections. These notice a
- * silent server, and leave no socket behind. A channel of grpc-js waits for ever for a greeting.
+ * Makes the gRPC calls that the client library has no method for, over that library's connections.
+ * Unlike grpc-js channels, which wait forever for a handshake, those detect a silent server and
+ * leak no sockets.
  */
 export class UserCalls implements Calls {
   readonly #servers: Servers;
   readonly #stallMs: number | null;
 
-  /** A call fails if its reader waits `stallMs` for a message, even though the server answers pings. */
+  /**
+   * A call fails if no message arrives for `stallMs` while its reader waits, even if the server
+   * answers pings. Null means no limit.
+   */
   constructor({ tls, token, clusterId }: UserCredentials, stallMs: number | null = null) {
     this.#stallMs = stallMs === null ? null : Math.min(stallMs, TIMER_MS_MAX);
     const timeouts = { silenceTimeoutMs: SILENCE_MS, stallTimeoutMs: SILENCE_MS };

@@ -1,6 +1,6 @@
 import type { Topology } from '../../client/index.ts';
 
-/** A server as it describes itself, or the reason why it doesn't. */
+/** The result of asking one server for its topology: its response, or the error. */
 export type Answer =
   | { address: string; topology: Topology & { readonly program?: { readonly version: string } } }
   | { address: string; error: string };

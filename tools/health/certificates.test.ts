@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { DAY_MS } from '../../server/system/tls/limits.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 
-it('tells of a certificate from 30 days before its end, and of files that are refused', () => {
+it('warns of a certificate from 30 days before its expiry, and of files that are refused', () => {
   const good = { plaintext: 'off', serialNumber: '01', expiresAtMs: 31 * DAY_MS, filesProblem: '' };
   const servers = [
     { serverId: 1 },
@@ -18,7 +18,7 @@ it('tells of a certificate from 30 days before its end, and of files that are re
   expect(expiredTexts(servers, 1)).toEqual([expect.stringMatching(/^server 5: .* expired/)]);
 });
 
-it('tells of a short-lived certificate only in its last quarter, and of its CA apart', () => {
+it('warns of a short-lived certificate only in its last quarter, and of its CA separately', () => {
   const own = { fromMs: 0, untilMs: DAY_MS / 2 };
   const notes = (nowMs: number, caDays: number) => {
     const chain = [own, { fromMs: -999 * DAY_MS, untilMs: caDays * DAY_MS }];

@@ -4,7 +4,7 @@ import { endingSoon } from '../../server/system/tls/expiry.ts';
 
 type Server = Pick<Topology, 'serverId' | 'tls'>;
 
-/** Tells of servers that can open no new connection. */
+/** Returns a message for each server whose TLS certificate has expired. */
 export function expiredTexts(servers: readonly Server[], nowMs = Date.now()): string[] {
   return servers.flatMap(({ serverId, tls }) => {
     if (tls === undefined || tls.expiresAtMs >= nowMs) return [];
@@ -12,7 +12,10 @@ export function expiredTexts(servers: readonly Server[], nowMs = Date.now()): st
   });
 }
 
-/** Tells what an operator should see to, though all works for now. */
+/**
+ * Returns warnings about TLS that don't break anything yet: a certificate about to expire, unusable
+ * certificate files, or plaintext accepted from everybody.
+ */
 export function certificateNotes(servers: readonly Server[], nowMs = Date.now()): string[] {
   return servers.flatMap(({ serverId, tls }) => {
     if (tls === undefined) return [];

@@ -35,7 +35,7 @@ it('units that are handed over one after the other are no fault', async () => {
   });
 });
 
-it('a leader that stays unheard is a fault', async () => {
+it('a leader that stays unknown is a fault', async () => {
   expect(await statusAfter(knowing(1, 1, 0))).toEqual({ healthy: false, looks: 4 });
 });
 

@@ -8,9 +8,10 @@ const LOOKS_MAX = 4;
 const LOOK_PAUSE_MS = 300;
 
 /**
- * Asks again while all servers answer and one of them knows no leader. A healthy cluster hands units
- * over by itself, to spread them, and for that moment nobody leads. A script must not take that for
- * a fault. A silent server is one anyway, and would make each look slow.
+ * Polls the servers' topologies, and retries (4 polls at most) while all respond but one knows no
+ * leader. A healthy cluster transfers leadership to balance load, and that brief gap must not be
+ * reported as a fault. An unresponsive server ends the polling, because it is a fault anyway and
+ * makes each poll slow.
  */
 export async function lookPastHandovers(
   look: () => Promise<Answer[]>,
@@ -41,7 +42,10 @@ export function isHealthy(answers: readonly Answer[]): boolean {
   );
 }
 
-/** A copy that is just being opened, or is about to be deleted, need not hear a leader. */
+/**
+ * Returns the replicas that a server should keep, and that should thus know a leader. Those being
+ * opened or about to be deleted are left out.
+ */
 export function lastingCopies({ serverId, units, keepers }: Topology): TopologyUnit[] {
   return units.filter(({ hasCopy, placement, role }) => {
     if (placement === undefined) return hasCopy;
@@ -49,7 +53,10 @@ export function lastingCopies({ serverId, units, keepers }: Topology): TopologyU
   });
 }
 
-/** A server without units shows that it is cut off by the registry alone. */
+/**
+ * Whether a server that holds no unit is cut off from the cluster. The only sign is that it knows
+ * no leader of the cluster registry.
+ */
 export function isAdrift(topology: Topology): boolean {
   return topology.registryLeaderServerId === 0 && lastingCopies(topology).length === 0;
 }

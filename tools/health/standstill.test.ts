@@ -30,7 +30,7 @@ function cluster(
 const FULL = { standstill: 'disk full' };
 
 describe('units that can book nothing', () => {
-  it('are none while all is well, or one disk is full that does not lead', () => {
+  it("are none while all is healthy, or only one follower's disk is full", () => {
     expect(standstillTexts(cluster([{}, {}]))).toEqual([]);
     expect(standstillTexts(cluster([{}, {}], { 2: FULL }))).toEqual([]);
   });
@@ -41,13 +41,13 @@ describe('units that can book nothing', () => {
     ]);
   });
 
-  it('are those whose leader has room, and too few that follow', () => {
+  it('are those whose leader has free space, but too few followers do', () => {
     expect(standstillTexts(cluster([{}], { 2: FULL, 3: FULL }))).toEqual([
       'unit 1 books nothing: disk full at server 2 and 3, and the others are not a majority',
     ]);
   });
 
-  it('are none where a full disk is that of a server which only stands by', () => {
+  it("are none if the full disk is a standby's", () => {
     const unit = { voters: [1, 2, 3, 4], standbys: [4] };
     expect(standstillTexts(cluster([unit], { 2: FULL }))).toEqual([]);
     const servers = cluster([unit], { 2: FULL });
@@ -62,7 +62,7 @@ describe('units that can book nothing', () => {
     ]);
   });
 
-  it('are those whose leader waits for its audit log, as its latest term has it', () => {
+  it('are those whose leader of the latest term waits for its audit log', () => {
     const units = cluster([{ standstill: 'audit log behind' }], {
       2: { standstill: '' },
       3: { standstill: '' },
@@ -77,7 +77,7 @@ describe('units that can book nothing', () => {
     expect(standstillTexts(later)).toEqual([]);
   });
 
-  it('are not told of while the server that leads does not answer: that is told by itself', () => {
+  it("are not reported while the leader's server does not respond, which is reported separately", () => {
     expect(standstillTexts(cluster([{}]).slice(1))).toEqual([]);
   });
 });

@@ -6,8 +6,8 @@ interface Replica extends TopologyUnit {
 }
 
 /**
- * Gives a line for each reason why units can't book anything. Gives none if all units can, as far
- * as these servers know.
+ * Returns a message for each reason why some units can't book anything. Empty if all units can, as
+ * far as these servers know.
  */
 export function standstillTexts(servers: readonly Topology[]): string[] {
   const byCause = new Map<string, number[]>();
@@ -36,7 +36,7 @@ function causeOf(replicas: readonly Replica[]): string | null {
   const [leader] = replicas
     .filter(({ role }) => role === 'leader')
     .toSorted((a, b) => b.term - a.term);
-  // The leader's own server does not answer, which is reported by itself.
+  // The leader's server did not respond, which is reported separately.
   if (leader === undefined) return null;
   if (leader.standstill !== '')
     return `${leader.standstill} at its leader, server ${leader.serverId}`;

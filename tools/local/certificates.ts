@@ -10,7 +10,10 @@ import {
 import { tlsFilesIn } from '../../server/system/tls/names.ts';
 import { readPair, writePair } from '../../server/system/tls/pem.ts';
 
-/** Whoever runs the cluster has its audit log sealed in this name. */
+/**
+ * Name in the client certificate with which the process that runs a local cluster calls it, as when
+ * it has the audit log sealed.
+ */
 export const SUPERVISOR = 'supervisor';
 
 export function certsFolderOf(root: string): string {
@@ -18,8 +21,8 @@ export function certsFolderOf(root: string): string {
 }
 
 /**
- * Gives these servers and clients new pairs. They last as long as the CA, for nobody renews them
- * while the cluster runs.
+ * Issues new certificates and keys for these servers and clients of a local cluster. They are valid
+ * as long as the CA, because nobody renews them while the cluster runs.
  */
 export async function writeCertificates(
   folder: string,
@@ -37,7 +40,10 @@ export async function writeCertificates(
   for (const name of clients) writePair(issueClient(ca, name, validity), tlsFilesIn(folder, name));
 }
 
-/** Keeps a CA that serves for another year, since programs may have certificates of it. */
+/**
+ * Returns the folder's CA, or creates a new one unless it is valid for another year. It is reused
+ * because programs may have certificates from it.
+ */
 async function caIn(folder: string): Promise<Pair> {
   const files = tlsFilesIn(folder, 'ca');
   const found = await readPair(files.certFile, files.keyFile).catch(() => null);

@@ -12,7 +12,7 @@ import { readJsonFile } from '../../server/system/text/text-file.ts';
 export const CLUSTER_FILE = 'cluster.json';
 const SECRET_FILE = 'audit-secret.txt';
 const CONFIG_FILE = 'config.json';
-/** The layout of the folder and cluster.json share this version. */
+/** Format version of a local cluster's folder layout and its cluster.json. */
 const CLUSTER_VERSION = 1;
 
 const clusterSchema = z.strictObject({
@@ -20,9 +20,9 @@ const clusterSchema = z.strictObject({
   clusterId: z.string().regex(/^[0-9a-f]{32}$/),
   units: z.int(),
   spareUnits: z.int().optional(),
-  /** Each server has the zone at its place in this list. */
+  /** The zone of each server, in order of server id. */
   zones: z.array(z.string()),
-  /** A cluster that was restored from a backup has begun with these, and not with the default ones. */
+  /** The initial ledgers of a cluster restored from a backup, which replace the default ones. */
   ledgers: z
     .array(z.strictObject({ ledger: z.int(), currency: z.string(), scale: z.int() }))
     .optional(),
@@ -30,8 +30,9 @@ const clusterSchema = z.strictObject({
 type ClusterFile = z.infer<typeof clusterSchema>;
 
 /**
- * Reads the cluster that the folder holds, or draws a new one for an empty folder and writes
- * nothing yet. Throws `data_folder_foreign` if the folder has other units or zones.
+ * Returns the description of the local cluster in `root`. If there is none, returns one with a new
+ * random id, without writing it. Throws `data_folder_foreign` if the folder was made with other
+ * units or zones.
  */
 export function clusterIn(
   root: string,
@@ -69,8 +70,8 @@ export function clusterIn(
 }
 
 /**
- * Writes what a new folder lacks. An audit secret that is there stays, for another secret would
- * mean another audit log.
+ * Writes a local cluster's cluster.json and audit secret, unless they exist. An existing secret is
+ * kept, because a different one would mean a different audit log.
  */
 export function writeCluster(
   root: string,
@@ -87,12 +88,12 @@ export function secretFileOf(root: string): string {
   return join(root, SECRET_FILE);
 }
 
-/** Names the folder for the configuration, data and log output of a server. */
+/** Returns the path of the folder for a local server's configuration, data and log output. */
 export function serverFolderOf(root: string, zone: string, id: number): string {
   return join(root, `${zone}-${id}`);
 }
 
-/** Names the configuration that a server's next process reads. */
+/** Returns the path of the configuration that a local server reads at its next start. */
 export function configFileOf(serverFolder: string): string {
   return join(serverFolder, CONFIG_FILE);
 }
@@ -103,8 +104,8 @@ export function writeConfig(serverFolder: string, config: ConfigInput): void {
 }
 
 /**
- * Finds the audit logs that the servers of a cluster have left in its folder. Throws
- * `data_folder_foreign` if it holds none.
+ * Returns where each server of a local cluster keeps its audit logs. Throws `data_folder_foreign`
+ * if the folder holds no cluster.
  */
 export function placesOf(dataDir: string): LogsPlace[] {
   const root = resolve(dataDir);
@@ -122,7 +123,7 @@ export function placesOf(dataDir: string): LogsPlace[] {
   }));
 }
 
-/** Gives null for a new folder. */
+/** Reads cluster.json. Returns null if the folder has none. */
 function readCluster(root: string): ClusterFile | null {
   const file = join(root, CLUSTER_FILE);
   if (!existsSync(file)) return null;

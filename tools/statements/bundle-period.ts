@@ -7,13 +7,16 @@ import { readableIn } from './readable.ts';
 
 export type Ends = Partial<Pick<BundleRequest, 'from' | 'to'>>;
 
-/** Gives those ends of a period that are dates as the ends of the institution's business days. */
+/**
+ * Converts `--from` and `--to`, where they are dates, to the start and end of the institution's
+ * business days, for an audit bundle's period. Other values are left out of the result.
+ */
 export async function endsOf(institution: Institution, from: string, to: string): Promise<Ends> {
   const today = await institution.today();
   const endOf = async (day: Day): Promise<BundlePoint> => {
     const midnight = lastMomentOf(institution, day);
     if (day >= today && midnight !== null) return { timeNs: midnight };
-    // A day that was closed before its midnight ends with the seal of that close.
+    // A day that was closed before its midnight ends at the epoch of that close.
     const { cuts, epoch } = await institution.controlRecords.closed(day);
     const isAtMidnight = cuts.some(({ timestamp }) => timestamp === midnight);
     return isAtMidnight ? { timeNs: midnight! } : { epoch };
@@ -25,7 +28,10 @@ export async function endsOf(institution: Institution, from: string, to: string)
   };
 }
 
-/** Gives null if the scope is not that of one institution, or if the caller may not read all of it. */
+/**
+ * Returns the institution whose ledger an audit bundle's scope is in. Null if the scope is not
+ * within one institution, or the caller may not read its whole ledger.
+ */
 export async function institutionOf(
   client: EvenkeelClient,
   scope: BundleScope,

@@ -18,16 +18,19 @@ export interface PeriodFlags extends TimeFlags {
   readonly month?: string;
 }
 
-/** An institution dates by its business days, and any other ledger by UTC. */
+/**
+ * How a statement dates bookings: by an institution's business days, or for any other ledger by
+ * UTC.
+ */
 export type Calendar = { readonly institution: Institution; readonly today: Day } | 'utc';
 
-/** The ends of a period as a statement names them: days such as 2026-01-31, or times. */
+/** A statement's period, with its ends as they are printed: days such as 2026-01-31, or times. */
 export interface NamedPeriod extends Period {
   readonly from: string;
   readonly to: string;
 }
 
-/** True for a day without a time, such as 2026-01-31 or 20260131. */
+/** Whether the text is a date without a time, such as 2026-01-31 or 20260131. */
 export function isDate(text: string): boolean {
   return /^(\d{4}-\d\d-\d\d|\d{8})$/.test(text);
 }
@@ -39,7 +42,10 @@ export function parseMonth(text: string): [first: Day, last: Day] {
   return [Date.UTC(year, month - 1) / DAY_MS, Date.UTC(year, month) / DAY_MS - 1];
 }
 
-/** Gives null, with a warning, if the calendar can't be read and the statement can do without. */
+/**
+ * Finds out whether an account's ledger uses business days or UTC. If that can't be read, it throws
+ * when `isNeeded`, and otherwise returns null.
+ */
 export async function calendarOf(
   client: EvenkeelClient,
   { id, code }: Account,
@@ -57,7 +63,7 @@ export async function calendarOf(
   if (isNeeded) return read();
   const what = 'whether the ledger has business days; dates are in UTC';
   return ifReadable(client, ledger.number, what, async (timeoutMs) => {
-    // This read fails quickly if the unit of the control records is down.
+    // Probe first: this read fails quickly if the unit with the control records is down.
     const probe = { unit: controlUnitOf(units), userData64: pageKey(ledger.number, SET_UP_PAGE) };
     await client.transferPage({ ...probe, reversed: true, limit: 1 }, { timeoutMs });
     return read().catch((error: unknown) => {
@@ -68,7 +74,10 @@ export async function calendarOf(
   });
 }
 
-/** With `isByDays`, the dates of --from and --to are an institution's business days. */
+/**
+ * Resolves `--from`, `--to`, `--day` and `--month` to a statement's period. With `isByDays`, the
+ * dates of `--from` and `--to` are an institution's business days.
+ */
 export async function periodOf(
   client: EvenkeelClient,
   account: Account,

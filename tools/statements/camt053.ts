@@ -20,10 +20,16 @@ import { printText } from '../terminal/output.ts';
 import { isDate } from './calendar.ts';
 import { datesOf, type Statement } from './statement.ts';
 
-/** The format has its sums before its entries, so these are kept in memory. */
+/**
+ * Maximum number of entries in a camt.053 statement from a running cluster. They are held in
+ * memory, because the format puts the totals first.
+ */
 const ENTRIES_MAX = 100_000;
 
-/** Prints nothing unless all of the statement could be read. */
+/**
+ * Prints an account statement as ISO 20022 camt.053 XML. Prints nothing unless the whole statement
+ * could be read.
+ */
 export async function printCamt053(
   client: EvenkeelClient,
   { account, ledger, calendar, period, rows, limit: limitOf }: Statement,
@@ -66,7 +72,8 @@ export async function printCamt053(
   await names.read(others);
 
   const { from, to } = period;
-  // The same period with the same bookings has the same ids, so that an importer sees a duplicate.
+  // The same period with the same bookings gets the same ids, so that an importer detects a
+  // duplicate.
   const subject = `${account.id} ${account.timestamp} ${from} ${to} ${sums.join(' ')}`;
   const made = new Date(await ClusterClock.of(client).read()).toISOString();
   const writer = new StatementWriter(ledger, currency, names);

@@ -11,7 +11,10 @@ import { readableIn } from './readable.ts';
 
 const LEDGERS_AT_ONCE = 32;
 
-/** Gives the charts of the institutions in a trial balance, which must not fail for the sake of names. */
+/**
+ * Returns the chart of accounts of each institution in a trial balance, by ledger. One that can't
+ * be read is left out, because the trial balance must not fail for lack of names.
+ */
 export async function chartsOf(
   client: EvenkeelClient,
   ledgers: readonly Ledger[],

@@ -34,7 +34,7 @@ it.each([
   [[1n], PLAIN],
   [[1n, 2n], CONSISTENT],
   [[spreadAccountId(7n)], CONSISTENT],
-])('reads consistently what may lie in several units (%#)', async (ids, code) => {
+])('reads consistently what may be in several units (%#)', async (ids, code) => {
   expect(await lookUpTogether(clientThat(), ids)).toEqual(ids.map((id) => ({ id, code })));
 });
 
@@ -42,7 +42,7 @@ it.each([
   ['invalid_argument', 0],
   ['failed_precondition', 0],
   ['unavailable', 1],
-] as const)('falls back to a plain read after %s, with %i notes', async (refusal, notes) => {
+] as const)('falls back to an ordinary read after %s, with %i warnings', async (refusal, notes) => {
   const note = vi.spyOn(console, 'error').mockImplementation(() => {});
   const accounts = await lookUpTogether(clientThat(refusal), [1n, 2n]);
   expect(accounts.map(({ code }) => code)).toEqual([PLAIN, PLAIN]);

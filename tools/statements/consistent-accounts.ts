@@ -7,19 +7,28 @@ import {
 
 type Reader = Pick<EvenkeelClient, 'lookupAccounts'>;
 
-/** A look-up takes this many ids. */
+/** Maximum number of ids in one account lookup. */
 const TOGETHER_MAX = 8_190;
-/** A consistent read may need a unit that is down, and the accounts should be shown even then. */
+/**
+ * Timeout of the consistent read, before falling back to an ordinary one. It may need a unit that
+ * is down, and the accounts should be shown even then.
+ */
 const CONSISTENT_MS_MAX = 3_000;
 const NOTE =
   'warning: not all units answer, so these balances may have only one side of a transfer';
 
-/** Looks accounts up so that their balances have whole transfers and chains, if the cluster can. */
+/**
+ * Looks up accounts with a consistent read, so that no balance shows half of a cross-unit transfer
+ * or chain. Falls back to an ordinary read if the cluster can't do that.
+ */
 export async function lookUpTogether(client: Reader, ids: readonly bigint[]): Promise<Account[]> {
   return (await consistently(client, ids)) ?? client.lookupAccounts(ids);
 }
 
-/** Gives a query's accounts with such balances, unless they are more than a look-up takes. */
+/**
+ * Yields a query's accounts with their balances re-read consistently across units. If there are
+ * more than one lookup takes, they are yielded as they are.
+ */
 export async function* together(
   client: Reader,
   accounts: AsyncIterable<Account>,
@@ -37,14 +46,18 @@ export async function* together(
   yield* (await consistently(client, ids)) ?? held;
 }
 
-/** Gives null where a plain read is as good, or is all that can be had. */
+/**
+ * Looks up accounts with a consistent read. Returns null if an ordinary read is just as good (one
+ * account in one unit), or is all that is available.
+ */
 async function consistently(client: Reader, ids: readonly bigint[]): Promise<Account[] | null> {
   if (ids.length < 2 && !ids.some(isSpread)) return null;
   try {
     return await client.lookupAccounts(ids, { consistent: true, timeoutMs: CONSISTENT_MS_MAX });
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
-    // A server of an older release refuses the field, and the others refuse while there is one.
+    // A server of an older release refuses the option, and so do the others while the cluster has
+    // one.
     if (error.code === 'invalid_argument' || error.code === 'failed_precondition') return null;
     if (error.code !== 'unavailable') throw error;
     console.error(NOTE);

@@ -26,7 +26,7 @@ it.each([
   expect(await listed(Array<number>(600).fill(flags), error)).toEqual({ rows: 600, warnings });
 });
 
-it('fails sooner than leave out the note of a transfer that has one', async () => {
+it('fails instead of leaving out the note of a transfer that has one', async () => {
   await expect(listed([0, TransferFlag.noted], DOWN)).rejects.toBe(DOWN);
 });
 

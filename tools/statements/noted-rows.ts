@@ -6,16 +6,22 @@ import {
   TransferFlag,
 } from '../../client/index.ts';
 
-// Rows are read as they were before there were notes, and read again only if some may have one. So a
-// list without notes needs neither a newer server nor a further unit.
+// Transfers are first read without their notes, and read again only if some may have one. A list
+// without notes thus needs neither a newer server nor another unit.
 
 type Range = { readonly from: bigint; readonly to: bigint; readonly notes: true };
 
-/** Only the unit of a hold knows whether it has a note. A list goes on without it after this time. */
+/**
+ * Timeout for fetching the notes that posts and voids inherit from their pending transfers, which
+ * may be in a unit that is down. The list then continues without them.
+ */
 const HOLDS_WAIT_MS = 2_000;
 const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
 
-/** Adds their notes to rows. `read` repeats the read that gave them, for a part of its time. */
+/**
+ * Adds their notes (remittance information) to a stream of transfers. `read` must repeat the query
+ * that produced them, for a narrower time range and with notes.
+ */
 export async function* withNotes<Row extends BookedTransfer>(
   rows: AsyncIterable<Row>,
   read: (range: Range, options: CallOptions) => AsyncIterable<BookedTransfer>,

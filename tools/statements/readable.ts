@@ -1,15 +1,23 @@
 import { ClientError, type EvenkeelClient, type Identity } from '../../client/index.ts';
 
-/** A command asks once who it is, however many accounts and ledgers it reads. */
+/**
+ * Cache of each client's `whoami`, so that a command asks only once, however many accounts and
+ * ledgers it reads.
+ */
 const IDENTITIES = new WeakMap<EvenkeelClient, Promise<Identity>>();
-/** A command that was given ids goes on without the names after this time. */
+/**
+ * Timeout for optional reads, such as account names, after which a command continues without them.
+ */
 const NAMES_WAIT_MS = 2_000;
-/** These clients have waited in vain, and their commands do not wait again. */
+/**
+ * Clients for which an optional read, such as of account names, has failed. They don't try again.
+ */
 const WITHOUT_NAMES = new WeakSet<EvenkeelClient>();
 
 /**
- * Tells which accounts of a ledger, or of any, the caller may read. Finding out by trying would put a refusal
- * into the access log for each transfer of a mere writer.
+ * Returns how many of a ledger's accounts (with undefined, any ledger's) the caller may read. It
+ * checks the grants, because a refused attempt would be entered in the access log, once per
+ * transfer for a mere writer.
  */
 export function readableIn(
   client: EvenkeelClient,
@@ -18,7 +26,10 @@ export function readableIn(
   return grantedIn(client, 'reader', ledger);
 }
 
-/** Tells the same for either role. Ledger 0 stands for all ledgers at once. */
+/**
+ * Returns for how many of a ledger's accounts the caller has the role. Ledger 0 asks about all
+ * ledgers at once, and undefined about any.
+ */
 export async function grantedIn(
   client: EvenkeelClient,
   role: 'reader' | 'writer',
@@ -33,15 +44,15 @@ export async function grantedIn(
     if (!inForce || own.some(({ codes }) => codes.length === 0)) return 'all';
     return own.length === 0 ? 'none' : 'some';
   } catch (error) {
-    // Servers of 0.1.0 know no rights.
+    // Servers of release 0.1.0 have no access control.
     if (error instanceof ClientError && error.code === 'unimplemented') return 'all';
     throw error;
   }
 }
 
 /**
- * Reads names for a command that must work without them. Gives null if the caller may not read, or, with
- * a warning, if the servers don't answer soon.
+ * Runs an optional read, such as of account names. Returns null if the caller may not read the
+ * ledger, or if the read fails or times out, which prints one warning about `what`.
  */
 export async function ifReadable<T>(
   client: EvenkeelClient,

@@ -19,25 +19,37 @@ import { cellText } from '../terminal/text.ts';
 import type { Calendar, NamedPeriod } from './calendar.ts';
 import { ifReadable } from './readable.ts';
 
+/** An account statement from a running cluster, ready to be printed. */
 export interface Statement {
   readonly account: Account;
   readonly ledger: Ledger;
   readonly calendar: Calendar | null;
   readonly period: NamedPeriod;
-  /** These move money, and have their notes and balances. */
+  /**
+   * The statement's lines: the transfers that move money, with their notes and running balances.
+   */
   readonly rows: AsyncIterable<AccountTransfer>;
-  /** Says which lines were left out, if any. The others then don't add up to the closing balance. */
+  /**
+   * A description of the filter on the lines, or null if there is none. Filtered lines don't add up
+   * to the closing balance.
+   */
   readonly only: string | null;
-  /** The statement has only the latest lines of the period, and begins with the first of them. */
+  /**
+   * Whether the statement has only the period's latest lines, and so begins with the first of
+   * those.
+   */
   readonly isCut: boolean;
-  /** Gives the overdraft limit at the end of the period, if the account can have one. */
+  /** Fetches the overdraft limit at the end of the period. Absent if the account can't have one. */
   readonly limit?: () => Promise<bigint>;
 }
 
 const HEADER = ['booked', 'value date', 'amount', 'balance', 'reference', 'other party', 'text'];
 const AMOUNT_COLUMNS = [2, 3];
 
-/** Gives the days of a row as text, in UTC where there are no business days. */
+/**
+ * Returns a statement line's booking date and value date as text: business days, or UTC dates if
+ * the ledger has none.
+ */
 export async function datesOf(
   calendar: Calendar | null,
   account: Account,
@@ -46,24 +58,27 @@ export async function datesOf(
   if (calendar === null || calendar === 'utc')
     return datesOfLine(row, row.bookedTimestamp, null, 0);
   const { institution, today } = calendar;
-  // A spread account's transfer is booked in the unit of the other account.
+  // A spread account's transfer is booked in the other account's unit.
   const isSpread = (account.flags & AccountFlag.spread) !== 0;
   const unit = institution.unitOf(isSpread ? otherOf(account, row) : account.id);
   const businessDay = await dayOfBooking(institution, unit, row.bookedTimestamp, today);
   return datesOfLine(row, row.bookedTimestamp, businessDay, institution.firstDay);
 }
 
-/** Users' texts come last in a line, so that none can push an amount aside or pass for one. */
+/**
+ * Prints an account statement as a table. User-supplied texts come last in each line, so that none
+ * can displace an amount or pass for one.
+ */
 export async function printStatement(
   client: EvenkeelClient,
   { account, ledger, calendar, period, rows, only, isCut, limit }: Statement,
   signal: AbortSignal,
 ): Promise<void> {
   const amount = (minor: bigint) => amountText({ ledgers: [ledger] }, ledger.number, minor);
-  // A ledger whose calendar can't be read may be an institution.
+  // A ledger whose calendar can't be read may be an institution's.
   const names = new AccountNames(client, calendar !== 'utc');
   let areReadable = true;
-  /** Warns once if the names can't be read, and asks no more. */
+  /** Loads these accounts' names. After one failure it warns, and does not try again. */
   const tryToRead = async (ids: readonly bigint[]) => {
     const read = (timeoutMs: number) => names.read(ids, timeoutMs);
     if (!areReadable) return;
@@ -104,7 +119,8 @@ export async function printStatement(
   else await printTable(HEADER, lines(), signal, AMOUNT_COLUMNS);
 
   const end = await period.closing();
-  // Without a filter the lines decide, since more may have been booked after they were read.
+  // Without a filter, use the last line's balance, because more may have been booked since the
+  // lines were read.
   if (only !== null) closing = balanceOf(end);
   const lent = (await limit?.()) ?? 0n;
   const beside = [
@@ -115,7 +131,7 @@ export async function printStatement(
   await printLine(`\nClosing balance  ${amount(closing)}${more}`, signal);
 }
 
-/** Gives the reference, the other party and the text of a line. */
+/** Returns a statement line's last 3 columns: reference, other party and text. */
 function textsOf(row: AccountTransfer, isCredit: boolean, names: Directory): string[] {
   const { reference = '', text, erased, archived } = row.note ?? {};
   const words = wordsOf(row);

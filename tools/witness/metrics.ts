@@ -7,7 +7,10 @@ export interface WitnessStatus {
   isRefused: boolean;
 }
 
-/** Writes how the job for a witness stands in the text format of Prometheus. */
+/**
+ * Formats the status of the job that has an external witness cosign the audit logs, as Prometheus
+ * metrics.
+ */
 export async function witnessMetrics({
   url,
   everyMs,

@@ -50,7 +50,7 @@ it.each([
   [301, '', 'witness_refused'],
   [429, '', 'witness_unreachable'],
   [502, '', 'witness_unreachable'],
-])('understands answer %#, with status %i', async (status, body, outcome) => {
+])('understands response %#, with status %i', async (status, body, outcome) => {
   expect(await ask((response) => response.writeHead(status).end(body))).toBe(outcome);
 });
 
@@ -79,7 +79,7 @@ it("checks cosignatures if it has the witness's key", async () => {
     expect(await ask((response) => response.end(line), KEY)).toBe('witness_bad_answer');
 });
 
-it.each([409, 422])('takes %i for no fork from a witness that has seen nothing', async (status) => {
+it.each([409, 422])('does not treat %i as a fork if the witness has seen nothing', async (status) => {
   expect(await ask((response) => response.writeHead(status).end('0\n'), null, 60_000, 0)).toBe(
     'witness_refused',
   );

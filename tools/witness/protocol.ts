@@ -2,22 +2,25 @@ import type { VerifierKey } from '../../ledger/audit/key.ts';
 import { formatNote, type NoteSignature, parseNote, signersOf } from '../../ledger/audit/note.ts';
 import { FailedError } from '../terminal/exit.ts';
 
-/** Ten cosignatures of ML-DSA-44 fit into this. */
+/** Size limit on a witness's response. It fits 10 ML-DSA-44 cosignatures. */
 const ANSWER_BYTES_MAX = 64 * 1_024;
-/** An Ed25519 cosignature has a time of 8 bytes, and a signature of 64. */
+/** Size of an Ed25519 cosignature: an 8-byte time and a 64-byte signature. */
 const COSIGNATURE_BYTES = 72;
 
-/** A witness that speaks C2SP tlog-witness. */
+/** An external service that cosigns audit-log checkpoints, by the protocol C2SP tlog-witness. */
 export interface Witness {
-  /** Its submission prefix, without a slash at the end. */
+  /** The witness's submission prefix, without a trailing slash. */
   readonly url: string;
-  /** Without its key, only the form of a cosignature is checked. */
+  /** The witness's public key. If null, only the form of a cosignature is checked. */
   readonly key: VerifierKey | null;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
 
-/** The codes of the failures after which the witness has certainly not cosigned, and will not by itself. */
+/**
+ * Error codes which mean that the witness has certainly not cosigned, and that retrying will not
+ * help.
+ */
 const REFUSALS = ['witness_fork', 'witness_unregistered', 'witness_refused'];
 
 export function isRefusal(error: unknown): boolean {
@@ -32,8 +35,9 @@ export function forked(origin: string, what: string): FailedError {
 }
 
 /**
- * Asks the witness to cosign a checkpoint, with the proof that it extends `oldSize` leaves. Gives the checkpoint
- * with the new cosignatures, or the size that the witness knows if that is another.
+ * Asks the witness to cosign a checkpoint, with the Merkle consistency proof from `oldSize` leaves.
+ * Returns the checkpoint with the new cosignatures or, if the witness last saw a size other than
+ * `oldSize`, that size.
  */
 export async function addCheckpoint(
   witness: Witness,

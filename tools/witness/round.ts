@@ -1,10 +1,9 @@
-/**
- * A round has one witness cosign the newest checkpoint of every log. The log of epochs alone would not do: a witness
- * does not read its entries, so two of them could name different pasts of a unit.
- *
- * Checkpoints and proofs come from an ordinary bundle of the scope `consistency`, so no server knows of witnesses,
- * or ever waits for one.
- */
+// In a round, one external witness cosigns the newest checkpoint of every audit log. The log of
+// epochs alone would not do: a witness does not read its entries, so two of them could name
+// different histories of a unit.
+// Checkpoints and proofs come from an ordinary audit bundle of the scope `consistency`, so no
+// server knows about witnesses, or ever waits for one.
+
 import {
   parseCheckpoint,
   type SignedCheckpoint,
@@ -16,34 +15,51 @@ import { FailedError } from '../terminal/exit.ts';
 import { addCheckpoint, forked, isRefusal, type Witness } from './protocol.ts';
 import type { StateFile, WitnessState } from './state.ts';
 
-/** The first attempt may only learn the witness's sizes, and another job may overtake the second. */
+/**
+ * Attempts per round of cosigning. The first may only learn the log sizes that the witness knows,
+ * and another job may overtake the second.
+ */
 const ATTEMPTS_MAX = 3;
 
+/** A cluster's audit logs, as the source of the checkpoints that a witness cosigns. */
 export interface Logs {
   readonly clusterId: string;
-  /** Exports a bundle of the scope `consistency`, and gives its files by path. */
+  /**
+   * Exports each log's newest checkpoint, with consistency proofs from the checkpoints `since`, as
+   * an audit bundle. Returns its files by path.
+   */
   consistency(since: readonly string[]): Promise<ReadonlyMap<string, string>>;
 }
 
-/** An item of the file for auditors, which docs/reference/audit-format.md specifies. */
+/**
+ * One audit log's checkpoint with a witness's cosignatures, as an item of the file for auditors
+ * (docs/reference/audit-format.md).
+ */
 export interface WitnessedLog {
   readonly checkpoint: string;
-  /** The consistency proofs that lead to it, by their older sizes. */
+  /** The Merkle consistency proofs that lead to the checkpoint, by the older tree size. */
   readonly proofs: Readonly<Record<number, readonly string[]>>;
 }
 
+/** The result of having one witness cosign all audit logs. */
 export interface Round {
-  /** The witness has cosigned the logs up to this epoch. */
+  /** The epoch up to which the witness has cosigned the logs. */
   readonly epoch: number;
   readonly logs: readonly WitnessedLog[];
-  /** The logs can't be shown to begin with all that the witness saw of these former clusters. */
+  /**
+   * Ids of predecessor clusters for which the current logs can't be proved to begin with everything
+   * that the witness saw.
+   */
   readonly notContinued: readonly string[];
 }
 
 const headOf = (note: string): SignedCheckpoint => parseCheckpoint(Buffer.from(note));
 const clusterOf = (note: string): string => note.split('/')[1]!;
 
-/** `bundled` is the epochs' checkpoint of a bundle, which the proofs are to cover too. */
+/**
+ * Has one witness cosign the newest checkpoint of every audit log. `bundled` is an audit bundle's
+ * checkpoint of the log of epochs, which the consistency proofs must then cover too.
+ */
 export async function witnessOnce(
   witness: Witness,
   file: StateFile,
@@ -56,7 +72,7 @@ export async function witnessOnce(
     for (const [origin, note] of Object.entries(state.offered))
       if ((await cosignAgain(witness, note)) !== null) state.cosigned[origin] = note;
     const formers = Map.groupBy(Object.values(state.cosigned), clusterOf);
-    // Former clusters matter to their successor's first round, and to auditors.
+    // Predecessor clusters matter only in their successor's first round, and to auditors.
     if (formers.delete(logs.clusterId) && bundled === undefined) formers.clear();
     const since = bundled === undefined ? [] : [bundled];
     if (bundled !== undefined) await assertOwn(logs, bundled);
@@ -67,7 +83,7 @@ export async function witnessOnce(
       else since.push(...heads);
     }
     const own = await cosignNewest(witness, logs, since, state, () => file.write(state));
-    // A later cosignature shows auditors that the witness has seen no more of a former log.
+    // A fresh cosignature shows auditors that the witness has seen no more of a predecessor's log.
     const ended: WitnessedLog[] = [];
     for (const note of [...formers.values()].flat()) {
       const checkpoint = await cosignAgain(witness, note);
@@ -126,7 +142,10 @@ async function cosignNewest(
   });
 }
 
-/** Gives null unless this is the newest checkpoint that the witness knows of its log. */
+/**
+ * Asks the witness to cosign a checkpoint again. Returns null unless it is the newest that the
+ * witness knows of that log.
+ */
 async function cosignAgain(witness: Witness, note: string): Promise<string | null> {
   try {
     const answer = await addCheckpoint(witness, note, headOf(note).size);
@@ -137,13 +156,19 @@ async function cosignAgain(witness: Witness, note: string): Promise<string | nul
   }
 }
 
-/** An export reads no signature, and of its own cluster's checkpoints only the size, which is all that a witness tells. */
+/**
+ * Builds a checkpoint with a dummy signature, for requesting a consistency proof. An export reads
+ * no signature and, for its own cluster, only the size, which is all that a witness reports.
+ */
 function unsigned(origin: string, size: number, root: Uint8Array = new Uint8Array(32)): string {
   const signatures = [{ name: 'none', keyId: 0, signature: new Uint8Array(1) }];
   return formatNote({ text: formatCheckpoint({ origin, size, root }), signatures });
 }
 
-/** Gives null if the servers have no proofs from these checkpoints. */
+/**
+ * Returns each log's newest checkpoint with consistency proofs from `since`, or null if the servers
+ * can't prove those.
+ */
 function linked(logs: Logs, since: readonly string[]): Promise<WitnessedLog[] | null> {
   return logs.consistency(since).then(logsIn, (error: Error) => {
     if (/\b(log_unknown|archived|no_checkpoint): /.test(error.message)) return null;
@@ -167,7 +192,10 @@ async function assertOwn(logs: Logs, bundled: string): Promise<void> {
   }
 }
 
-/** The log of epochs comes first, as in the bundle. */
+/**
+ * Extracts each log's checkpoint and consistency proofs from an audit bundle's files. The log of
+ * epochs comes first.
+ */
 function logsIn(files: ReadonlyMap<string, string>): WitnessedLog[] {
   const logs = new Map<string, { checkpoint: string; proofs: Record<number, string[]> }>();
   for (const [path, text] of files) {

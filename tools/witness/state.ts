@@ -7,7 +7,10 @@ import { parseWhole, writeWhole } from '../../server/system/files/whole-file.ts'
 import { readTextFile } from '../../server/system/text/text-file.ts';
 import { FailedError } from '../terminal/exit.ts';
 
-/** Checkpoints by their origins, without the witness's cosignatures. */
+/**
+ * Schema of a map from each audit log's origin (name) to a checkpoint, without the witness's
+ * cosignatures.
+ */
 const checkpoints = z.record(
   z.string(),
   z.string().refine((note) => parseCheckpoint(Buffer.from(note)).size > 0),
@@ -15,17 +18,26 @@ const checkpoints = z.record(
 
 const schema = z.object({
   version: z.literal(1),
-  /** The witness has last cosigned all logs at this time, or never if it is 0. */
+  /** When the witness last cosigned all logs, in ms since 1970, or 0 if never. */
   cosignedMs: z.int(),
-  /** The last that the witness has cosigned of each log. Nothing else keeps those of former clusters. */
+  /**
+   * The last checkpoint of each log that the witness cosigned. Those of predecessor clusters are
+   * kept nowhere else.
+   */
   cosigned: checkpoints,
-  /** These are stored before they are sent, since the witness may take one whose answer is lost. */
+  /**
+   * The checkpoints being submitted. They are saved first, because the witness may accept one and
+   * its response be lost.
+   */
   offered: checkpoints,
 });
 
 export type WitnessState = z.infer<typeof schema>;
 
-/** Keeps what one witness has seen, in a folder that the jobs for several witnesses may share. */
+/**
+ * The file that records which checkpoints one witness has cosigned. The jobs for several witnesses
+ * may share its folder.
+ */
 export class StateFile {
   readonly #folder: string;
   readonly #name: string;
@@ -36,7 +48,10 @@ export class StateFile {
     this.#name = `${encodeURIComponent(url.replace(/^\w+:\/\//, ''))}.json`;
   }
 
-  /** Waits for another process's round. The result ends the lock. */
+  /**
+   * Locks the file, waiting up to `waitMs` for another process's round. Returns the function that
+   * unlocks it.
+   */
   lock(waitMs: number): () => void {
     return lock(this.#folder, `${this.#name}.lock`, waitMs);
   }

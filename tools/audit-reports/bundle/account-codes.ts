@@ -9,8 +9,8 @@ const ROW_WORDS = 5;
 const CODE = 4;
 
 /**
- * Finds the code of each account in a bundle, because entries name accounts by id alone. An account
- * takes about 40 bytes.
+ * An in-memory map from account id to account code, for all accounts of an audit bundle. Transfer
+ * records have only the ids. Takes about 40 bytes per account.
  */
 export class AccountCodes {
   readonly #index = new IdIndex(0);
@@ -32,7 +32,9 @@ export class AccountCodes {
     this.#index.add(this.#index.hashOf(words, id), row + 1);
   }
 
-  /** Gives null if the bundle lacks the account. */
+  /**
+   * Returns the code of the account whose id is at offset `at`, or null if it is not in the bundle.
+   */
   codeOf(words: Uint32Array, at: number): number | null {
     const hash = this.#index.hashOf(words, at);
     let slot = this.#index.first(hash);

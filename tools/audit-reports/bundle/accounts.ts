@@ -7,12 +7,12 @@ import { MisuseError } from '../../terminal/exit.ts';
 import type { Bundle, BundleUnit } from './bundle.ts';
 import { RowFile } from './row-file.ts';
 
-/** An account at the beginning and at the end of the period. */
+/** An account with its balances at the start and end of an audit bundle's period. */
 export interface Account {
-  /** This is 0 for clearing accounts, which have no name outside of their unit. */
+  /** 0 for clearing accounts, whose ids have no meaning outside their unit. */
   readonly id: bigint;
   readonly ledger: number;
-  /** This is 0 for clearing accounts. */
+  /** 0 for clearing accounts. */
   readonly code: number;
   readonly opening: Balances;
   readonly closing: Balances;
@@ -26,9 +26,9 @@ const NOTHING: Balances = {
 };
 
 /**
- * Yields all accounts in the order in which the units created them. Spread accounts come last, each
- * as the sum of its parts, together with the sum of each ledger's clearing accounts. That sum is
- * the money on its way between units.
+ * Yields the accounts of an audit bundle, unit by unit in order of creation. Last come the spread
+ * (sharded) accounts, each as the sum of its parts, and one sum of clearing accounts per ledger,
+ * which is the money in transit between units.
  */
 export function* accountsOf(bundle: Bundle): Generator<Account, void, undefined> {
   const sums = new Map<string, Account>();
@@ -48,8 +48,8 @@ export function* accountsOf(bundle: Bundle): Generator<Account, void, undefined>
 }
 
 /**
- * Yields the states of a unit's accounts at the end, each with its state at the beginning if the
- * account existed then.
+ * Yields each account of a unit as two cursors: its closing state (`to`) and its opening state
+ * (`from`), which is null if the account was created during the period.
  */
 export function* statesOf({
   statesFrom,

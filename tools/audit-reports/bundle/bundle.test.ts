@@ -32,7 +32,7 @@ async function messageOf(read: () => unknown): Promise<string> {
   return '';
 }
 
-describe('a folder that is no bundle to report', () => {
+describe('a folder that is not a bundle for reports', () => {
   it.each([
     ['a later version', { version: 5 }, 'version'],
     ['a proof of one balance', { scope: { kind: 'balance' } }, 'has no entries'],

@@ -11,7 +11,7 @@ import { MisuseError } from '../../terminal/exit.ts';
 
 const U32 = z.int().min(0).max(0xffff_ffff);
 
-/** The text is a time in ns since 1970. */
+/** Schema of a time in ns since 1970, written as a decimal string. */
 const NS = z
   .string()
   .regex(/^\d{1,19}$/)
@@ -20,7 +20,10 @@ const NS = z
 /** The fields of bundle.json that reports need. docs/reference/audit-format.md describes all of them. */
 const FORM = z.object({
   version: z.literal([1, 2, 3, 4]),
-  /** The name goes into texts in which the end of a line begins something else. */
+  /**
+   * Printable ASCII only, because reports embed the name in text where a line break could inject
+   * content.
+   */
   cluster: z.string().regex(/^[ -~]{1,200}$/),
   scope: z.object({ kind: z.string() }),
   toEpoch: U32,
@@ -42,45 +45,61 @@ const FORM = z.object({
   notes: z.array(U32).optional(),
 });
 
-/** Bundles of other scopes have no entries. */
+/** The scopes of audit bundle that contain a period's transfers, and so can be reported on. */
 const SCOPES = ['all', 'ledger', 'account'];
 
+/** The files and period of one unit in an audit bundle. */
 export interface BundleUnit {
   readonly unit: number;
+  /** Path of the unit's audit-log entries for the period. */
   readonly records: string;
+  /** Path of the file of closing account states. */
   readonly statesTo: string;
-  /** Null means that the period starts with the books. */
+  /**
+   * Path of the file of opening account states. Null if the period starts at the beginning of the
+   * books.
+   */
   readonly statesFrom: string | null;
-  /** The unit sealed its opening and closing balances at these times. A seal has what came earlier. */
+  /**
+   * Time in ns at which the unit sealed (snapshotted) its opening balances, which include
+   * everything booked before it.
+   */
   readonly fromTime: bigint;
   readonly toTime: bigint;
 }
 
 /**
- * A bundle as reports read it. `evenkeel audit verify` checks whether it holds what was booked, and
- * reports don't.
+ * An audit bundle (a folder exported for an auditor), opened for reports. Reports don't check its
+ * signatures or proofs: `evenkeel audit verify` does.
  */
 export interface Bundle {
   readonly cluster: string;
-  /** The SHA-256 of bundle.json in hex, which is different for every bundle. */
+  /** The SHA-256 of bundle.json in hex, which identifies the bundle. */
   readonly digest: string;
-  /** The bundle has all accounts of its ledgers, so that the entries balance. */
+  /** Whether the bundle has all accounts of its ledgers, so that debits and credits balance. */
   readonly isWhole: boolean;
   readonly ledgers: ReadonlyMap<number, Ledger>;
   readonly units: readonly BundleUnit[];
-  /** `BundleNotes` reads these folders. Null means that the bundle was exported without notes. */
+  /**
+   * The folders with transfer notes, for `BundleNotes`. Null if the bundle was exported without
+   * notes.
+   */
   readonly noteFolders: readonly string[] | null;
   /**
-   * The period in ns: from the time at which the first unit sealed its opening balances, or 0 for
-   * the beginning of the books, to the time at which the last unit sealed its closing balances.
+   * Start of the period, in ns: when the first unit sealed (snapshotted) its opening balances, or 0
+   * for the beginning of the books. `toTime` is when the last unit sealed its closing balances.
    */
   readonly fromTime: bigint;
   readonly toTime: bigint;
   readonly toEpoch: number;
-  /** The time has the form of ISO 8601. */
+  /** When the bundle was exported, in ISO 8601. */
   readonly made: string;
 }
 
+/**
+ * Reads an audit bundle's metadata. Throws `MisuseError` if the folder is not a bundle with a
+ * period's transfers.
+ */
 export function openBundle(folder: string): Bundle {
   const text = readText(join(folder, 'bundle.json'));
   const { cluster, scope, toEpoch, ledgers, units, made, notes } = parseForm(folder, text);

@@ -17,22 +17,30 @@ import type { Bundle } from './bundle.ts';
 import { RowFile } from './row-file.ts';
 import { legsByTime, type UnitTransfers } from './unit-transfers.ts';
 
-/** A row of entries.bin has the index of its leaf, and then the entry. */
+/** Size of a row of entries.bin in 32-bit words: an 8-byte leaf index, then the audit-log entry. */
 const ROW_WORDS = (8 + ENTRY_BYTES) / WORD_BYTES;
 const RECORD = (8 + SALT_BYTES) / WORD_BYTES;
 const PENDING = TransferFlag.pending << 16;
 
-/** A note's item begins at `at` in the contents.bin of its folder. */
+/**
+ * Where a transfer note is stored: at byte `at` of `contents` (its folder's contents.bin), prefixed
+ * by its length.
+ */
 interface Place {
   readonly contents: Buffer;
   readonly at: number;
   readonly valueDay: number;
 }
 
-/** Finds the notes of a bundle's transfers. It keeps them in memory, and a bundle has a million at most. */
+/**
+ * Looks up the transfer notes (remittance information) of an audit bundle. All are held in memory;
+ * a bundle has at most 1 million.
+ */
 export class BundleNotes {
   readonly #notes = new Map<string, Place>();
-  /** The key of each noted hold's note, by the hold's id and debit account. */
+  /**
+   * For each pending transfer with a note: maps its id and debit account to its key in `#notes`.
+   */
   readonly #holds = new Map<string, string>();
 
   constructor(bundle: Bundle) {
@@ -42,8 +50,8 @@ export class BundleNotes {
   }
 
   /**
-   * Gives the note of the current transfer as the client would: for a post or void without one, that
-   * of its hold. Gives null if there is none, or if the bundle was exported without notes.
+   * Returns the note of the cursor's current transfer. As in the client, a post or void without a
+   * note gets the note of its pending transfer. Null if there is none, or the bundle has no notes.
    */
   of({ words, body }: Pick<UnitTransfers, 'words' | 'body'>): Note | null {
     if (this.#notes.size === 0) return null;
@@ -96,7 +104,10 @@ function keyOfTransfer(words: Uint32Array, body: number): string {
   return textOf(words, body + TransferWord.id, 4) + textOf(words, body + TransferWord.timestamp, 2);
 }
 
-/** Two transfers may share an id, but not their debit account too. */
+/**
+ * Returns a map key made of the id at field offset `id` and the debit account. Two transfers may
+ * share an id, but not both.
+ */
 function holdKey(words: Uint32Array, body: number, id: number): string {
   return textOf(words, body + id, 4) + textOf(words, body + TransferWord.debitAccountId, 4);
 }

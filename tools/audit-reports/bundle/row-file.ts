@@ -3,29 +3,32 @@ import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { MisuseError, misuseOnError } from '../../terminal/exit.ts';
 
 /**
- * This many bytes are read at a time. The files of all units are open together, so 256 of them hold
- * 32 MiB.
+ * Size of a file's read buffer. The files of all units are open at once, so 256 units take 32 MiB.
  */
 const CHUNK_BYTES = 1 << 17;
 
 /**
- * Reads rows of one length from a file of a bundle. The current row is at `at` in `words` until the
- * next one is asked for.
+ * A buffered cursor over a file of fixed-size rows in an audit bundle. The current row is at offset
+ * `at` in `words`, and is valid until the cursor moves.
  */
 export class RowFile {
   readonly count: number;
   readonly words: Uint32Array;
   at = 0;
-  /** The number of the current row, or -1 before the first. */
+  /** Index of the current row, or -1 before the first. */
   row = -1;
   readonly #fd: number;
   readonly #path: string;
   readonly #rowWords: number;
-  /** `words` holds this many rows, beginning with row `#from`. */
+  /** Index of the first row in the buffer `words`. */
   #from = 0;
+  /** Number of rows in the buffer `words`. */
   #held = 0;
 
-  /** With `chunkBytes` at 0 each row is read by itself, which suits reads in any order. */
+  /**
+   * Opens the file. With a `chunkBytes` (buffer size) of 0, each row is read singly, which suits
+   * random access.
+   */
   constructor(path: string, rowWords: number, chunkBytes = CHUNK_BYTES) {
     this.#path = path;
     this.#rowWords = rowWords;
@@ -42,7 +45,7 @@ export class RowFile {
     this.words = new Uint32Array(Math.max(1, Math.floor(chunkBytes / rowBytes)) * rowWords);
   }
 
-  /** Goes to the next row. Gives false at the end. */
+  /** Moves to the next row. Returns false at the end. */
   next(): boolean {
     if (this.row + 1 >= this.count) return false;
     this.goTo(this.row + 1);

@@ -3,22 +3,27 @@ import type { Bundle } from './bundle.ts';
 import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from './unit-transfers.ts';
 
 /**
- * A transfer's id and its debit account's id lie side by side in an entry. Together they identify a
- * transfer.
+ * Size of the key that identifies a transfer: its id and its debit account's id, which are adjacent
+ * in a record.
  */
 const KEY_BYTES = 32;
 
+/** What a first pass over an audit bundle finds out about its transfers. */
 export interface Survey {
-  /** Counts each transfer once, however many units booked it. */
+  /** Number of transfers. A cross-unit transfer counts once. */
   readonly transfers: number;
   /**
-   * These transfers between units were under way when the period began or ended, so only one leg is
-   * in the bundle.
+   * Keys of the cross-unit transfers with only one leg in the bundle, because they were in flight
+   * when the period began or ended.
    */
   readonly halves: ReadonlySet<string>;
 }
 
-/** Reads a whole bundle before anything is written. `pause` gets the number of legs so far. */
+/**
+ * Makes a first pass over an audit bundle, to count its transfers and find those with only one leg
+ * in it. `pause` is awaited periodically with the number of legs read, for progress and
+ * cancellation.
+ */
 export async function survey(
   bundle: Bundle,
   pause: (legs: number) => Promise<void>,
@@ -38,21 +43,24 @@ export async function survey(
   return { transfers, halves };
 }
 
-/** A transfer in a bundle, valid until the next one is asked for. */
+/**
+ * A transfer of an audit bundle, as `transfersOf` yields it. Valid only until the next one is
+ * yielded.
+ */
 export interface Transfer {
-  /** The leg that was booked first. */
+  /** A cursor at the transfer's leg (one unit's record of it) that was booked first. */
   readonly leg: UnitTransfers;
   /**
-   * Tells which of its accounts the transfer moves within the period. At least one of the two is
-   * true.
+   * Whether the debit was booked within the bundle's period. At least one of `movesDebit` and
+   * `movesCredit` is true.
    */
   readonly movesDebit: boolean;
   readonly movesCredit: boolean;
 }
 
 /**
- * Yields each transfer once, when the first unit has booked it. Transfers between units stay in
- * memory until the other unit has booked them.
+ * Yields each transfer of an audit bundle once, in order of booking. A cross-unit transfer is
+ * yielded at its first leg, and its key stays in memory until the second leg is read.
  */
 export function* transfersOf(
   bundle: Bundle,
@@ -77,7 +85,7 @@ function unitsOf({ units }: Bundle): ReadonlySet<number> {
   return new Set(units.map(({ unit }) => unit));
 }
 
-/** Tells whether the other leg may be in the bundle too. */
+/** Whether this is one leg of a cross-unit transfer whose other unit is also in the bundle. */
 function hasOtherLeg(leg: UnitTransfers, units: ReadonlySet<number>): boolean {
   return leg.leg !== RowKind.both && units.has(leg.otherUnit);
 }

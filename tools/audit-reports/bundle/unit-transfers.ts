@@ -12,34 +12,40 @@ import { RowFile } from './row-file.ts';
 const SALT_WORDS = SALT_BYTES / WORD_BYTES;
 const ENTRY_WORDS = SALT_WORDS + AUDIT_RECORD_WORDS;
 
-/** The command pauses after this many legs, which take about 10 ms. */
+/**
+ * Number of transfer records that a report reads (about 10 ms of work) before it yields to the
+ * event loop.
+ */
 export const LEGS_AT_ONCE = 1 << 16;
 
-/** A pending transfer only reserves its amount, and a void only releases one. */
+/**
+ * Flags of transfers that change no posted balance (pending and void), shifted to match
+ * `codeAndFlags`.
+ */
 const NOT_POSTED = (TransferFlag.pending | TransferFlag.voidPendingTransfer) << 16;
 
-/** Reads the transfers that a unit has booked, one at a time and in order. */
+/** A cursor over one unit's transfer records in an audit bundle, in order of booking. */
 export class UnitTransfers {
   readonly unit: number;
   readonly #file: RowFile;
 
-  /** `RowFile` explains `chunkBytes`. */
+  /** `chunkBytes` is the size of the read buffer. Use 0 for random access. */
   constructor({ unit, records }: BundleUnit, chunkBytes?: number) {
     this.unit = unit;
     this.#file = new RowFile(records, ENTRY_WORDS, chunkBytes);
   }
 
-  /** Goes to the next transfer. Gives false at the end. */
+  /** Moves to the next transfer. Returns false at the end. */
   next(): boolean {
     while (this.#file.next()) {
       const kind = (this.words[this.#record + AuditRecordWord.head]! >>> 8) & 0xff;
-      // Legs after `creditSide` only move pending amounts, and are no transfers.
+      // Row kinds after `creditSide` only move pending amounts, and are not transfers.
       if (kind === RECORD_KIND.transfer && this.leg <= RowKind.creditSide) return true;
     }
     return false;
   }
 
-  /** The number of the current entry, with which `goTo` returns to it. */
+  /** Index of the current record in the unit's file. Pass it to `goTo` to return here. */
   get entry(): number {
     return this.#file.row;
   }
@@ -52,15 +58,12 @@ export class UnitTransfers {
     return this.#file.words;
   }
 
-  /** The place in `words` where the 128 bytes of the transfer begin. */
+  /** Offset in `words` of the current transfer's 128 bytes. */
   get body(): number {
     return this.#record + AuditRecordWord.body;
   }
 
-  /**
-   * The leg tells which accounts the transfer moves in this unit. It is Leg.both, Leg.home or
-   * Leg.far.
-   */
+  /** Which sides of the transfer this unit booked: `RowKind.both`, `debitSide` or `creditSide`. */
   get leg(): number {
     return this.words[this.#record + AuditRecordWord.leg]! & 0xff;
   }
@@ -69,7 +72,7 @@ export class UnitTransfers {
     return this.words[this.#record + AuditRecordWord.leg]! >>> 16;
   }
 
-  /** Tells whether the transfer changes posted balances, and not only pending ones. */
+  /** Whether the transfer changes posted balances, and not only pending ones. */
   get isPosted(): boolean {
     return (this.words[this.body + TransferWord.codeAndFlags]! & NOT_POSTED) === 0;
   }
@@ -96,8 +99,8 @@ export class UnitTransfers {
 }
 
 /**
- * Yields the legs of all units in the order in which they were booked. Each time it gives the unit
- * whose current leg is the next one.
+ * Merges the transfer records of all units of an audit bundle by booking time. For each record it
+ * yields that unit's cursor, positioned on it. A cross-unit transfer appears once for each leg.
  */
 export function* legsByTime(bundle: Bundle): Generator<UnitTransfers, void, undefined> {
   const all = bundle.units.map((unit) => new UnitTransfers(unit));
@@ -114,8 +117,8 @@ export function* legsByTime(bundle: Bundle): Generator<UnitTransfers, void, unde
 }
 
 /**
- * Gives the beginning of the period in ns. That is when the opening balances were sealed or, if an
- * import has dated it back, the time of the first transfer.
+ * Returns the start of an audit bundle's period in ns: the time of its opening balances. It is the
+ * first transfer's time instead if there are no opening balances, or an import has backdated it.
  */
 export function beginOf(bundle: Bundle): bigint {
   const { fromTime, toTime } = bundle;

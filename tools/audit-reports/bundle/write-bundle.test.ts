@@ -19,8 +19,8 @@ async function* pieces(...paths: readonly (string | Error)[]): AsyncGenerator<Bu
 const write = (name: string, ...paths: readonly (string | Error)[]) =>
   writeBundle(join(root, name), pieces(...paths), () => {});
 
-describe('a bundle that comes in pieces', () => {
-  it('is put together, whichever way they alternate', async () => {
+describe('a bundle that arrives in chunks', () => {
+  it('is assembled, however the chunks of its files alternate', async () => {
     const paths = ['unit-1/a', 'unit-1/b', 'unit-1/a', 'unit-1/a', 'c', 'MANIFEST'];
     expect(await write('new/folder', ...paths)).toEqual({ files: 4, bytes: 6 });
     expect(readFileSync(join(root, 'new/folder/unit-1/a'), 'utf8')).toBe('uuu');
@@ -40,14 +40,14 @@ describe('a bundle that comes in pieces', () => {
     expect(readdirSync(join(root, name))).toEqual([]);
   });
 
-  it('takes no folder that something is in, and no file', async () => {
+  it('refuses a folder that is not empty, and a file', async () => {
     await write('taken', 'MANIFEST');
     await expect(write('taken', 'MANIFEST')).rejects.toThrow(/not empty/);
     await expect(write('taken/MANIFEST', 'MANIFEST')).rejects.toThrow(/can't be a bundle's folder/);
     expect(readdirSync(join(root, 'taken'))).toEqual(['MANIFEST']);
   });
 
-  it.runIf(existsSync('/proc/self'))('takes no folder where none can be made', async () => {
+  it.runIf(existsSync('/proc/self'))('refuses a folder that cannot be created', async () => {
     const made = writeBundle('/proc/evenkeel-bundle', pieces('MANIFEST'), () => {});
     await expect(made).rejects.toThrow(/can't be a bundle's folder/);
   });

@@ -3,12 +3,9 @@ import { dirname, join } from 'node:path';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 
-/**
- * Every path in a bundle has this form. Whoever sends one must never reach files outside of its
- * folder.
- */
+/** Allowed form of a path in an audit bundle. It keeps a sender from writing outside the folder. */
 const PATH = /^\w[\w.-]*(\/\w[\w.-]*)?$/;
-/** This file comes last, and a folder without it is no bundle. */
+/** The last file of an audit bundle. A folder without it is incomplete. */
 const LAST = 'MANIFEST';
 
 export interface WrittenBundle {
@@ -17,10 +14,9 @@ export interface WrittenBundle {
 }
 
 /**
- * Writes a bundle into a new or empty folder as its pieces come. After a failure nothing of it
- * stays. If the process is killed there is no MANIFEST, so that nobody takes the rest for a bundle.
- *
- * @param told is called after each piece
+ * Writes a streamed audit bundle into a new or empty folder. On failure it removes what it wrote. A
+ * killed process leaves no MANIFEST, so the remains can't be mistaken for a bundle.
+ * @param onChunk is called after each chunk, with the total bytes so far
  */
 export async function writeBundle(
   folder: string,
@@ -59,11 +55,11 @@ export async function writeBundle(
 
 const folderOf = (path: string) => path.slice(0, path.indexOf('/'));
 
-/** Gives true if the folder is new. */
+/** Creates the folder, or checks that it is empty. Returns true if it was created. */
 async function prepare(folder: string): Promise<boolean> {
   try {
     await mkdir(dirname(folder), { recursive: true });
-    // A `recursive` mkdir never returns where nothing can be made, such as in /proc.
+    // A `recursive` mkdir hangs where nothing can be created, such as in /proc.
     const isNew = await mkdir(folder).then(
       () => true,
       (error: NodeJS.ErrnoException) => {

@@ -14,21 +14,31 @@ import { BundleNotes } from '../bundle/notes.ts';
 import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from '../bundle/unit-transfers.ts';
 import { BusinessDays, DAY_CODES } from './business-days.ts';
 
-/** A statement needs these beside the account's own transfers. */
+/**
+ * What a camt.053 statement needs besides the account's transfers: business days, account names
+ * (such as IBANs), transfer notes and overdraft limits.
+ */
 export interface BankRecords {
   readonly days: BusinessDays;
   readonly names: Names;
   readonly notes: BundleNotes;
-  /** The overdraft limits when the bundle begins, by `ledger/id` of the limit's account. */
+  /**
+   * The overdraft limits at the start of the bundle's period, keyed by `ledger/id` of the account
+   * that lends the limit.
+   */
   readonly limits: ReadonlyMap<string, bigint>;
 }
 
 type Pause = (done: number) => Promise<void>;
 
+/** The names (IBANs and account numbers) registered for each account. */
 class Names {
   readonly #names = new Map<string, readonly string[]>();
 
-  /** This searches all names, which is quick enough for the one of a command line. */
+  /**
+   * Returns the id of the account with this name, or null. A linear search, meant for the one name
+   * on a command line.
+   */
   find(ledger: number, name: string): bigint | null {
     for (const [key, names] of this.#names)
       if (key.startsWith(`${ledger}/`) && names.includes(name)) return BigInt(key.split('/')[1]!);
@@ -45,7 +55,10 @@ class Names {
   }
 }
 
-/** A bundle has the control records and claims of its period, unless it is of one account. */
+/**
+ * Collects business days, account names, notes and overdraft limits from an audit bundle alone. It
+ * finds only the days and names recorded during its period, and none in a bundle of one account.
+ */
 export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecords> {
   const [days, names, notes] = [new BusinessDays(), new Names(), new BundleNotes(bundle)];
   const claimed = new Set<bigint>();
@@ -60,7 +73,8 @@ export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecor
     const row = bookingOf(leg, notes);
     if (code !== TransferCode.name) onControlAccounts.push(row);
     else if (isClaim(row)) {
-      // The oldest claim of a name holds. One with another id may have come second to an earlier period's.
+      // The first registration of a name wins. One without the derived id may have lost to a
+      // registration before this period.
       const id = claimId(row.ledger, row);
       if (claimed.has(id) || (row.id !== id && bundle.fromTime > 0n)) continue;
       claimed.add(id);
@@ -78,7 +92,10 @@ function limitsIn(bundle: Bundle): Map<string, bigint> {
   return limits;
 }
 
-/** A bundle of one account lacks the account of its limit. */
+/**
+ * Asks the cluster for the opening overdraft limit of a single-account bundle, which does not
+ * include the account that lends the limit.
+ */
 async function limitAt(client: EvenkeelClient, bundle: Bundle): Promise<Map<string, bigint>> {
   const ids = Array.from(accountsOf(bundle), ({ id }) => limitAccountId(id));
   const [lender] = await client.lookupAccounts(ids);
@@ -87,7 +104,10 @@ async function limitAt(client: EvenkeelClient, bundle: Bundle): Promise<Map<stri
   return new Map([[`${lender.ledger}/${lender.id}`, debitBalance(opening)]]);
 }
 
-/** Takes the business days and names of these ledgers from a cluster, and the notes from the bundle. */
+/**
+ * Reads the business days and account names of these ledgers from a running cluster, and the
+ * transfer notes from the audit bundle.
+ */
 export async function recordsAt(
   client: EvenkeelClient,
   bundle: Bundle,

@@ -14,11 +14,17 @@ interface ControlRecords {
   lastClosed: Day | null;
   readonly timeZone: ControlRecord[];
   calendar?: { readonly timeZone: string; readonly openedOn: Day } | null;
-  /** The cuts of each unit ascend. A date that shares an earlier cut has no transfers. */
+  /**
+   * By unit, the cut-off timestamps of the closed days, ascending. A day without an entry shares
+   * the previous cut-off, and has no transfers.
+   */
   readonly cuts: Map<number, { readonly day: Day; readonly timestamp: bigint }[]>;
 }
 
-/** The control records with these codes tell an institution's business days, or lie in their chains. */
+/**
+ * Codes of the control records (transfers of 0) that define an institution's business days, or are
+ * linked in a chain with those that do.
+ */
 export const DAY_CODES: readonly number[] = [
   TransferCode.opening,
   TransferCode.timeZone,
@@ -27,11 +33,17 @@ export const DAY_CODES: readonly number[] = [
   TransferCode.closingBalance,
 ];
 
-/** Tells in which business day an institution's transfers were booked, by its control records. */
+/**
+ * Maps booking times to an institution's business days, using its control records (the transfers of
+ * 0 that store its calendar and day closes).
+ */
 export class BusinessDays {
   readonly #controlAccounts = new Map<number, ControlRecords>();
 
-  /** Takes the bank's own records in the order of booking, and all before the first question. */
+  /**
+   * Adds a control record. Add only records that the bank itself booked, in order of booking, and
+   * all of them before the first query.
+   */
   add(record: ControlRecord): void {
     const { debitAccountId, ledger, code, userData32, userData64, userData128 } = record;
     if (!hasOwnId(debitAccountId, ledger, OwnCode.diary)) return;
@@ -51,7 +63,7 @@ export class BusinessDays {
     cuts.push({ day: Number(BigInt.asUintN(32, userData64)), timestamp: userData128 });
   }
 
-  /** Gives 0 if the records lack the opening. */
+  /** Returns the institution's first business day, or 0 if its opening record was not added. */
   firstOf(ledger: number): Day {
     return this.#controlAccounts.get(ledger)?.firstDay ?? 0;
   }
@@ -60,7 +72,10 @@ export class BusinessDays {
     return this.#controlAccounts.has(ledger);
   }
 
-  /** Gives the last time that counts for a day in a unit, or null if only a close can end the day. */
+  /**
+   * Returns the last timestamp (ns) that belongs to a business day in a unit, or null if that is
+   * unknown until the day is closed. A ledger without an institution uses UTC days.
+   */
   endOf(ledger: number, unit: number, day: Day): bigint | null {
     const controlRecords = this.#controlAccounts.get(ledger);
     if (controlRecords === undefined) return BigInt((day + 1) * DAY_MS) * MS_NS - 1n;
@@ -71,7 +86,10 @@ export class BusinessDays {
     return calendar && lastMomentOf({ ...calendar, firstDay }, day);
   }
 
-  /** Gives null if the records show neither the day's close nor the institution's calendar. */
+  /**
+   * Returns the business day of a transfer that a unit booked at `booked` (ns). Null if the records
+   * have neither that day's close nor the institution's calendar.
+   */
   of(ledger: number, unit: number, booked: bigint): Day | null {
     const controlRecords = this.#controlAccounts.get(ledger);
     if (controlRecords === undefined) return null;
@@ -103,7 +121,7 @@ function calendarOf({
   try {
     return { timeZone, openedOn: dateIn(timeZone, Number(records[0]!.timestamp / MS_NS)) };
   } catch (error) {
-    // The ledger's writers can book any text as a zone.
+    // Any writer of the ledger can book an invalid time zone.
     if (error instanceof RangeError) return null;
     throw error;
   }

@@ -16,18 +16,30 @@ import { type Part, PostingIndex } from './posting-index.ts';
 
 const ID_BYTES = 16;
 
-/** The statements are those of one account, of a ledger, or of all accounts. */
+/**
+ * Selects the accounts and days that get camt.053 statements. A null `account` or `ledger` means
+ * all.
+ */
 export interface CamtScope {
   readonly account: bigint | null;
   readonly ledger: number | null;
-  /** The currency of the scope's only ledger, if its name does not tell it. */
+  /**
+   * ISO 4217 code to use if the ledger's name does not imply one. Allowed only with a single
+   * ledger.
+   */
   readonly currency?: string;
-  /** The first and last day of the statements. The bundle's own ends are the default. */
+  /**
+   * The first day of the statements, and `to` the last. They default to the ends of the bundle's
+   * period.
+   */
   readonly from?: Day;
   readonly to?: Day;
 }
 
-/** Nobody owns a clearing account, so it gets no statement. */
+/**
+ * Yields the accounts in `scope` that get a statement. Clearing accounts are left out, because
+ * nobody owns them.
+ */
 export function* camtAccounts(
   bundle: Bundle,
   scope: CamtScope,
@@ -39,7 +51,10 @@ export function* camtAccounts(
   }
 }
 
-/** Refuses accounts that the format can't express, before anything is written. Gives their ledgers. */
+/**
+ * Returns the ledgers of the accounts in `scope`. Throws `MisuseError` if there are none, or if
+ * camt.053 can't represent an account's currency or amounts. Call it before writing anything.
+ */
 export function checkScope(bundle: Bundle, scope: CamtScope): ReadonlySet<number> {
   const ledgers = new Set<number>();
   for (const account of camtAccounts(bundle, scope)) {
@@ -80,7 +95,10 @@ function refusal(what: string): MisuseError {
   );
 }
 
-/** No sum in a statement is larger than this, and so no entry is. */
+/**
+ * Returns an upper bound, in minor units, on every balance, sum and entry in the account's
+ * statement.
+ */
 function largestOf({ opening, closing }: Account): bigint {
   const turnover =
     closing.creditsPosted - opening.creditsPosted + closing.debitsPosted - opening.debitsPosted;
@@ -90,13 +108,19 @@ function largestOf({ opening, closing }: Account): bigint {
   );
 }
 
-/** A unit booked a period's transfers of a ledger after `after`, and up to `through`. */
+/**
+ * The booking times (ns) that the requested days cover in one ledger and unit: `after` is
+ * exclusive, `through` inclusive.
+ */
 interface Span {
   readonly after: bigint;
   readonly through: bigint;
 }
 
-/** Gives the spans by `ledger/unit`. Refuses a bundle that lacks a part of the days. */
+/**
+ * Returns the booking times of the requested days, keyed by `ledger/unit`. Empty if no days were
+ * requested. Throws if the bundle does not cover the days completely.
+ */
 function spansOf(bundle: Bundle, scope: CamtScope, days: BusinessDays): Map<string, Span> {
   const { from, to } = scope;
   const spans = new Map<string, Span>();
@@ -124,7 +148,10 @@ function spansOf(bundle: Bundle, scope: CamtScope, days: BusinessDays): Map<stri
   return spans;
 }
 
-/** Finds the posted entries of all accounts in the scope. Transfers of 0 are none. */
+/**
+ * Scans an audit bundle, and indexes the posted debits and credits of all accounts in `scope`.
+ * Transfers of 0 are left out.
+ */
 export async function indexPostings(
   bundle: Bundle,
   scope: CamtScope,
@@ -172,14 +199,17 @@ export async function indexPostings(
   return postings;
 }
 
-/** The entries and the states of this bundle do not belong together. */
+/**
+ * Returns the error for an audit bundle whose transfers don't add up to an account's closing
+ * balance.
+ */
 export function contradiction(account: bigint): FailedError {
   return new FailedError(
     `the entries of account ${formatId(account)} do not lead from its opening to its closing balance; \`evenkeel audit verify\` tells what is wrong with the bundle`,
   );
 }
 
-/** Gives an id as the entries of a bundle store it. */
+/** Encodes an id as 16 little-endian bytes, as an audit bundle stores it. */
 export function idBytes(id: bigint): Buffer {
   const bytes = Buffer.allocUnsafe(ID_BYTES);
   bytes.writeBigUInt64LE(id & 0xffff_ffff_ffff_ffffn, 0);

@@ -14,12 +14,13 @@ import { currencyCodeOf } from '../../../proto/currency.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { validText } from '../../terminal/text.ts';
 
-// This writes camt.053.001.08, of a bundle or of a running cluster. A note's texts are no longer than
-// the elements that get them, and the schema has a pattern only for IBANs.
+// The XML of ISO 20022 camt.053.001.08 statements, for both audit bundles and running clusters. The
+// fields of a transfer note always fit their elements' length limits, and only IBANs must match a
+// pattern.
 
 const NAMESPACE = 'urn:iso:std:iso:20022:tech:xsd:camt.053.001.08';
 
-// The schema gives amounts these limits in ActiveOrHistoricCurrencyAndAmount.
+// Limits of the schema's type ActiveOrHistoricCurrencyAndAmount.
 export const MINOR_MAX = 10n ** 18n - 1n;
 export const SCALE_MAX = 5;
 export const CURRENCY = /^[A-Z]{3}$/;
@@ -27,24 +28,31 @@ export const CURRENCY = /^[A-Z]{3}$/;
 export const STATEMENT_END = '</Stmt>\n';
 export const DOCUMENT_END = '</BkToCstmrStmt></Document>\n';
 
-/** The sum of all credits, or of all debits, of an account. */
+/** The number and the sum (in minor units) of a statement's credits, or of its debits. */
 export interface Side {
   readonly count: number;
   readonly minor: bigint;
 }
 
+/** The header of one account's camt.053 statement: period, opening balance and totals. */
 export interface Summary {
   readonly id: string;
   readonly made: string;
   readonly accountId: bigint;
-  /** Both ends are included. Each is a time, or a day such as 2026-01-31. */
+  /**
+   * Start of the period, and `to` its end, both inclusive. Each is an ISO 8601 time, or a day such
+   * as 2026-01-31.
+   */
   readonly from: string;
   readonly to: string;
-  /** The balances have these days, since importers refuse times. */
+  /**
+   * Date of the opening balance, and `lastDay` of the closing balance. Importers refuse a time
+   * there.
+   */
   readonly firstDay: string;
   readonly lastDay: string;
   readonly opening: bigint;
-  /** The overdraft limit at the end, which is in none of the other amounts. */
+  /** The overdraft limit at the end of the period. It is not included in the balances or totals. */
   readonly limit: bigint;
   readonly credits: Side;
   readonly debits: Side;
@@ -55,12 +63,15 @@ export interface Entry extends Dates {
   readonly isCredit: boolean;
 }
 
-/** The schema takes any three capitals, such as XAU. Gives null for a ledger without a currency. */
+/**
+ * Returns a ledger's currency for camt.053: its ISO 4217 code, or else its name if that is 3
+ * capitals, which the schema also accepts. Null if it has neither.
+ */
 export function currencyOf(ledger: Ledger): string | null {
   return currencyCodeOf(ledger) ?? (CURRENCY.test(ledger.currency) ? ledger.currency : null);
 }
 
-/** Gives an identification of at most 35 characters, the limit of the format. */
+/** Hashes `subject` into a message or statement id within camt.053's limit of 35 characters. */
 export function identification(subject: string): string {
   return `EK${createHash('sha256').update(subject).digest('hex').slice(0, 32)}`;
 }
@@ -72,7 +83,10 @@ export function documentHead(id: string, made: string): string {
 `;
 }
 
-/** Writes statements of one ledger. Credits add to a balance, as the account's holder sees it. */
+/**
+ * Formats the camt.053 statements of one ledger. Credits increase a balance, as the account holder
+ * sees it.
+ */
 export class StatementWriter {
   readonly #ledger: Ledger;
   readonly #currency: string;
@@ -98,7 +112,8 @@ export class StatementWriter {
     const begin = isDay(from) ? `${from}T00:00:00` : from;
     const end = isDay(to) ? `${to}T23:59:59` : to;
     const servicer = `${element(this.#ledger.currency, 'Nm')}<Othr><Id>${this.#ledger.number}</Id></Othr>`;
-    // In the closing balance itself, importers would take the limit for the balance's amount.
+    // The limit gets an INFO balance of its own: inside the closing balance, importers would
+    // mistake it for that balance's amount.
     const line = `<CdtLine><Incl>false</Incl>${this.#amount(limit)}</CdtLine>`;
     return `<Stmt><Id>${id}</Id><CreDtTm>${made}</CreDtTm>
 <FrToDt><FrDtTm>${begin}</FrDtTm><ToDtTm>${end}</ToDtTm></FrToDt>
@@ -139,7 +154,7 @@ ${element(note.text || words, 'RmtInf', 'Ustrd')}${element(note.erased ? 'note e
     return `<Amt Ccy="${this.#currency}">${this.#decimal(minor)}</Amt>`;
   }
 
-  /** The format's amounts have no sign. */
+  /** Formats the absolute value as a decimal, because camt.053 amounts are unsigned. */
   #decimal(minor: bigint): string {
     return formatAmount(minor < 0n ? -minor : minor, this.#ledger.scale);
   }
@@ -158,14 +173,20 @@ function partyText(role: 'Dbtr' | 'Cdtr', party: Party): string {
   return `${element(party.name, role, 'Pty', 'Nm')}${account && `<${role}Acct>${account}</${role}Acct>`}`;
 }
 
-/** The format takes 34 characters, enough for any id. */
+/**
+ * Returns an account's `<Id>` element: its IBAN, else its other number, else its id, which always
+ * fits the 34 characters allowed.
+ */
 function accountText({ accountId, number }: Omit<Party, 'name'>): string {
   if (number === null)
     return element(accountId === null ? null : formatId(accountId), 'Id', 'Othr', 'Id');
   return element(ibanIn(number), 'Id', 'IBAN') || element(number, 'Id', 'Othr', 'Id');
 }
 
-/** An importer would refuse the whole file for an IBAN with wrong check digits. */
+/**
+ * Returns the normalized IBAN, or null if the text is not a valid one. An importer would refuse the
+ * whole file for wrong check digits.
+ */
 function ibanIn(text: string): string | null {
   try {
     return isIban(plainName(text) ?? '') ? parseName('', text) : null;
@@ -175,7 +196,10 @@ function ibanIn(text: string): string | null {
   }
 }
 
-/** Puts a text into nested elements. The schema allows no empty ones. */
+/**
+ * Escapes a text and wraps it in nested elements, outermost first. Returns '' for no text, because
+ * the schema allows no empty elements.
+ */
 function element(text: string | null | undefined, ...names: readonly string[]): string {
   if (!text) return '';
   const escaped = validText(text)

@@ -46,7 +46,7 @@ function writeOne(currency: string, scale: number, amount: bigint): void {
 }
 
 describe('a bundle as camt.053', () => {
-  it('has a statement an account, whose entries lead from one balance to the other', async () => {
+  it('has a statement per account, whose entries lead from the opening to the closing balance', async () => {
     await fc.assert(
       fc.asyncProperty(randomBooks(100_000n), async ({ books, from, to }) => {
         books.write(folder, from, to);
@@ -73,14 +73,14 @@ describe('a bundle as camt.053', () => {
     );
   });
 
-  it('has one statement alone if asked for one account', async () => {
+  it('has only one statement if one account is requested', async () => {
     writeOne('EUR', 2, 5n);
     const statements = readStatements(await written({ account: 3n, ledger: null }));
     expect(statements).toMatchObject([{ account: '3', closing: 5n, entries: 1 }]);
     await expect(written({ account: 4n, ledger: null })).rejects.toThrow('has no account 4');
   });
 
-  it('gives each message and each statement an identification of its own, the same each time', async () => {
+  it('gives each message and each statement a distinct, deterministic id', async () => {
     const scopes = [ALL, { account: 2n, ledger: null }, { account: 3n, ledger: null }];
     const identificationsOf = async () => {
       const texts = await Promise.all(scopes.map(written));
@@ -108,7 +108,7 @@ describe('a bundle as camt.053', () => {
     expect(await written({ ...ALL, ...asked })).toContain(`<Ccy>${currency}</Ccy>`);
   });
 
-  it("takes no currency that contradicts the ledger's", async () => {
+  it("refuses a currency that contradicts the ledger's", async () => {
     writeOne('EUR', 2, 5n);
     await expect(written({ ...ALL, currency: 'USD' })).rejects.toThrow('is in EUR, not in USD');
   });

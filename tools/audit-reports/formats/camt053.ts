@@ -17,8 +17,8 @@ import {
 import type { Part, PostingIndex } from './posting-index.ts';
 
 /**
- * Writes an ISO 20022 statement (camt.053.001.08) for each account. `postings` has the posted entries
- * of all accounts in `scope`, and is closed at the end.
+ * Yields the XML of an ISO 20022 document (camt.053.001.08) with a statement for each account in
+ * `scope`. `postings` must index those accounts, and is closed at the end.
  */
 export function* camt053(
   bundle: Bundle,
@@ -37,7 +37,8 @@ export function* camt053(
       namesOf: (id: bigint) => names.of(number, id),
       isInstitution: days.has(number),
     };
-    // The unit that sealed first begins the period, and the one that sealed last ends it.
+    // The period starts with the unit that sealed its opening balances first, and ends with the
+    // unit that sealed its closing balances last.
     const dayAt = (end: 'fromTime' | 'toTime', time: bigint) => {
       const { unit } = bundle.units.find((one) => one[end] === bundle[end])!;
       return days.of(number, unit, time) ?? utcDayOf(time);
@@ -54,7 +55,7 @@ export function* camt053(
   };
   const writers = new Map<number, ReturnType<typeof writerOf>>();
   try {
-    // An identification is the same each time for the same bundle, and differs for everything else.
+    // Ids are deterministic: equal for the same bundle and scope, and different otherwise.
     yield documentHead(identification(`${source} message ${scope.account} ${scope.ledger}`), made);
     for (const account of camtAccounts(bundle, scope)) {
       const { id: accountId, ledger: number } = account;
@@ -64,7 +65,7 @@ export function* camt053(
       const side = postings.sidesOf(key);
       const net = (part: Part) => side(part, 1).minor - side(part, 0).minor;
       const change = net('before') + net('entry') + net('after') + net('limit');
-      // Neither a schema nor a program that imports the statement checks this sum.
+      // Neither the schema nor an importer checks that the entries add up, so check it here.
       if (balanceOf(account.opening) + change !== balanceOf(account.closing))
         throw contradiction(accountId);
       const lent = limits.get(`${number}/${limitAccountId(accountId)}`) ?? 0n;

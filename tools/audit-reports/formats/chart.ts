@@ -6,14 +6,14 @@ import { AccountCodes } from '../bundle/account-codes.ts';
 import type { Account } from '../bundle/accounts.ts';
 import type { Bundle } from '../bundle/bundle.ts';
 
-/** hledger accepts these characters in a name without quotes. */
+/** Matches the characters that hledger does not accept in an unquoted name. */
 const NOT_PLAIN = /[^\p{L}\p{N}._-]+/gu;
 
 const LETTERS = /^\p{L}+$/u;
 
 /**
- * Names a bundle's accounts and ledgers in a journal. An account is LEDGER:CODE:ID, whichever unit
- * holds it.
+ * Names the accounts and commodities of an audit bundle in an hledger journal. An account is
+ * LEDGER:CODE:ID, whichever unit holds it.
  */
 export class Chart {
   readonly #codes: AccountCodes;
@@ -37,15 +37,18 @@ export class Chart {
     return code === 0 ? this.rest(ledger) : this.#account(ledger, code, id);
   }
 
-  /** Names the account whose id is at `at`. */
+  /**
+   * Returns the journal name of the account whose id is at offset `at`, or the catch-all account's
+   * if it is not in the bundle.
+   */
   ofId(ledger: number, words: Uint32Array, at: number): string {
     const code = this.#codes.codeOf(words, at);
     return code === null ? this.rest(ledger) : this.#account(ledger, code, u128At(words, at));
   }
 
   /**
-   * Names the account that stands for whatever the bundle leaves out: money on its way between
-   * units or, in a bundle of few accounts, all others.
+   * Returns the name of a ledger's catch-all account. It represents the money in transit between
+   * units or, in a bundle of selected accounts, all other accounts.
    */
   rest(ledger: number): string {
     return `${this.#ledgers.get(ledger)!}:${this.#restName}`;
@@ -56,7 +59,10 @@ export class Chart {
   }
 }
 
-/** Names ledgers by their currency, and adds the number if the currency alone is not clear. */
+/**
+ * Returns each ledger's name in a journal: its currency, plus its number if the currency is
+ * ambiguous or has characters that hledger refuses.
+ */
 export function ledgerNames(ledgers: readonly Ledger[]): Map<number, string> {
   const plain = ledgers.map(({ currency }) => currency.replace(NOT_PLAIN, '-'));
   const numbered = ledgers.map(({ number }, i) => `${plain[i]}-${number}`);

@@ -24,7 +24,7 @@ async function rowsOf(): Promise<Record<string, string>[]> {
   return rows.map((row) => Object.fromEntries(header.map((name, i) => [name, row[i] ?? ''])));
 }
 
-it('has a row a transfer, and its posted amounts make up the change of every balance', async () => {
+it('has a row per transfer, and its posted amounts add up to the change of every balance', async () => {
   await fc.assert(
     fc.asyncProperty(randomBooks(), async ({ books, from, to }) => {
       books.write(folder, from, to);

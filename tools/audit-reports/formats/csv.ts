@@ -8,7 +8,7 @@ import { BundleNotes } from '../bundle/notes.ts';
 import { type Survey, type Transfer, transfersOf } from '../bundle/transfers.ts';
 import { Times } from './times.ts';
 
-/** Programs rely on this order, so new columns must come last. */
+/** The CSV's columns. Programs rely on this order, so new columns must come last. */
 const COLUMNS = [
   'id',
   'kind',
@@ -29,7 +29,7 @@ const COLUMNS = [
   'user_data_32',
   'flags',
 ];
-/** Only a bundle that was exported with notes has these. */
+/** Extra columns for transfer notes, present only if the bundle was exported with notes. */
 const NOTE_COLUMNS = [
   'reference',
   'text',
@@ -42,8 +42,8 @@ const NOTE_COLUMNS = [
 const LINE_END = '\r\n';
 
 /**
- * Writes a bundle's transfers as CSV (RFC 4180) with a header. Amounts are whole numbers of minor
- * units.
+ * Yields an audit bundle's transfers as lines of CSV (RFC 4180), after a header. Amounts are whole
+ * numbers of minor units.
  */
 export function* csv(bundle: Bundle, survey: Survey): Generator<string, void, undefined> {
   const times = new Times();
@@ -92,7 +92,8 @@ function row(bundle: Bundle, { leg, movesDebit, movesCredit }: Transfer, times: 
 }
 
 /**
- * Spreadsheets keep only 15 digits of a number. They leave text with 0x at its beginning as it is.
+ * Formats an id in decimal, or in hex with 0x from 16 digits on, which spreadsheets would otherwise
+ * round.
  */
 function idText(id: bigint): string {
   return id < 10n ** 15n ? `${id}` : `0x${id.toString(16)}`;

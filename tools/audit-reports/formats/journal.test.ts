@@ -22,7 +22,7 @@ async function written(isRunning = false): Promise<string> {
 }
 
 describe('a bundle as a journal', () => {
-  it('leads from the opening to the closing balances, whatever was on its way then', async () => {
+  it('leads from the opening to the closing balances, whatever was in flight at either end', async () => {
     await fc.assert(
       fc.asyncProperty(randomBooks(), fc.boolean(), async ({ books, from, to }, isRunning) => {
         books.write(folder, from, to);
@@ -40,7 +40,7 @@ describe('a bundle as a journal', () => {
     );
   });
 
-  it('has a transfer between units once, between its accounts', async () => {
+  it('has a cross-unit transfer once, between its accounts', async () => {
     const books = new BundleFixture([1, 2], [EUR]);
     const alice = books.addAccount({ id: 1n, unit: 1, ledger: 978, code: 10 });
     const bob = books.addAccount({ id: 2n, unit: 2, ledger: 978, code: 20 });
@@ -76,7 +76,7 @@ describe('names of ledgers', () => {
     ...ledgerNames(currencies.map((currency, number) => ({ currency, number, scale: 0 }))).values(),
   ];
 
-  it('are their currencies where that is clear', () => {
+  it('are their currencies where that is unambiguous', () => {
     expect(named('EUR', 'bonus_2')).toEqual(['EUR', 'bonus_2']);
     expect(named('EUR', 'EUR')).toEqual(['EUR-0', 'EUR-1']);
     expect(named('a;b', 'a  b', 'a-b')).toEqual(['a-b-0', 'a-b-1', 'a-b-2']);

@@ -13,12 +13,10 @@ import { Chart } from './chart.ts';
 import { Times } from './times.ts';
 
 /**
- * Writes a bundle as an hledger journal: opening balances, a transaction for each posted transfer,
- * and balance assertions with the closing balances. hledger thus proves that the entries lead from
- * one to the other. Debits are positive.
- *
- * @param isRunning asserts balances after each transaction too, so that hledger finds an error
- * where it is.
+ * Yields an audit bundle as an hledger journal: opening balances, a transaction for each posted
+ * transfer, and assertions of the closing balances. hledger thus checks independently that the
+ * transfers add up. Debits are positive.
+ * @param isRunning also asserts balances after each transaction, so that hledger locates an error
  */
 export function* journal(
   bundle: Bundle,
@@ -40,7 +38,8 @@ class JournalWriter {
   readonly #notes: BundleNotes;
   readonly #times = new Times();
   /**
-   * Maps an account to its balance so far. Null means that balances are asserted only at the end.
+   * The running balance of each account, by journal name. Null if balances are asserted only at the
+   * end.
    */
   readonly #running: Map<string, bigint> | null;
 
@@ -57,7 +56,8 @@ class JournalWriter {
 ; Posted amounts, debits positive. Accounts: LEDGER:CODE:ID
 decimal-mark .
 `;
-    // Ledgers may share a currency, whose last directive says how many decimals hledger checks.
+    // Ledgers may share a currency, and hledger takes its decimals from the last directive, so the
+    // largest scale goes last.
     for (const { number } of [...ledgers.values()].sort((a, b) => a.scale - b.scale)) {
       // hledger needs the decimal mark here even for a currency without decimals.
       const thousand = this.#amount(
@@ -81,7 +81,8 @@ decimal-mark .
       sums.set(ledger, (sums.get(ledger) ?? 0n) + posted);
       yield this.#posting(ledger, this.#chart.of(account), posted);
     }
-    // Whole books must balance by themselves. hledger finds what is missing there.
+    // A bundle of all accounts must balance without a catch-all posting, so that hledger notices
+    // anything missing.
     if (this.#bundle.isWhole) return;
     for (const [ledger, sum] of sums) {
       yield this.#posting(ledger, this.#chart.rest(ledger), -sum);
@@ -132,8 +133,8 @@ decimal-mark .
 }
 
 /**
- * Writes a note as tags in a transaction's comment, which ends only with its line. A comma ends a tag's
- * value, so one that a colon follows is escaped: the text would otherwise make tags of its own.
+ * Formats a transfer note as hledger tags, one comment line each. A comma ends a tag's value, so
+ * any comma with a colon after it is escaped: otherwise the text could inject tags.
  */
 export function noteComments(note: Note): string {
   const tags = [

@@ -1,24 +1,33 @@
 import Database from 'better-sqlite3';
 import type { Side } from './camt053-xml.ts';
 
-/** The place of an entry: the unit whose records have it, and its number there. */
+/**
+ * Points to a debit or credit in an audit bundle: its unit, and its record's index in that unit's
+ * file.
+ */
 export interface Posting {
   readonly unit: number;
   readonly entry: number;
   readonly isCredit: 0 | 1;
 }
 
-/** Only an `entry` is listed. The others lie outside the period, or change the overdraft limit. */
+/**
+ * How a posting relates to a statement. Only an `entry` is listed. `before` and `after` are outside
+ * the requested days, and `limit` changes the overdraft limit.
+ */
 export type Part = 'before' | 'entry' | 'after' | 'limit';
 
 /**
- * Finds the entries of one account among millions, in the order in which they were added. SQLite
- * keeps them in a temporary file (in $SQLITE_TMPDIR) that ends with the process. An entry takes
- * about 100 bytes there, and little memory.
+ * An index of millions of postings by account, each account's in the order of adding. It is a
+ * temporary SQLite file (in $SQLITE_TMPDIR) that goes away with the process, and takes about 100
+ * bytes of disk per posting and little memory.
  */
 export class PostingIndex {
   count = 0;
-  /** The ids of the orders that reversed a credit line's repayment. */
+  /**
+   * Ids of the loan orders that reversed a credit line's repayment, by which statements mark the
+   * corrections as reversals.
+   */
   readonly reversals = new Set<bigint>();
   readonly #db = new Database('');
   readonly #insert: Database.Statement;
@@ -48,16 +57,19 @@ export class PostingIndex {
       .safeIntegers();
   }
 
-  /** `account` has the 16 bytes of the id in an entry. `minor` must be below 2^63. */
+  /**
+   * Adds a posting. `account` is the id as 16 little-endian bytes. `minor` is the amount, and must
+   * be below 2^63.
+   */
   add(account: Buffer, { unit, entry, isCredit }: Posting, minor: bigint, part: Part): void {
     this.#insert.run(account, unit, entry, isCredit, minor, part);
     if (part === 'entry') this.count += 1;
   }
 
-  /** Call this once, after everything was added and before anything is asked for. */
+  /** Builds the index. Call it once, after the last `add` and before the first query. */
   finish(): void {
-    // Sorting all entries at once is faster, because entries in any order would each touch another
-    // page.
+    // One bulk sort is faster than inserting in random order, which would touch a different page
+    // each time.
     this.#db.exec(`
       INSERT INTO posting
         SELECT account, rowid, unit, entry, isCredit, minor, part FROM added ORDER BY account, rowid;
@@ -69,7 +81,9 @@ export class PostingIndex {
     return this.#select.iterate(account) as IterableIterator<Posting>;
   }
 
-  /** Gives a function that tells the account's credits or debits in a part. */
+  /**
+   * Returns a function that gives the count and sum of the account's credits or debits of one kind.
+   */
   sidesOf(account: Buffer): (part: Part, isCredit: 0 | 1) => Side {
     const rows = this.#sum.all(account) as [Part, bigint, bigint, bigint][];
     return (part, isCredit) => {

@@ -3,20 +3,20 @@ import { timeText } from '../../terminal/show.ts';
 const SECOND_NS = 1_000_000_000n;
 
 /**
- * Writes times as text. Computing the second takes most of the work, so it is kept for the next
- * time in the same second.
+ * Formats timestamps as ISO 8601 text. The costly part, up to the second, is cached for the next
+ * timestamp in the same second.
  */
 export class Times {
   #second = -1n;
   #text = '';
 
-  /** Gives the same text as `timeText`. */
+  /** Formats a time in ns as ISO 8601 in UTC, with 9 decimals. */
   text(ns: bigint): string {
     this.#keep(ns);
     return `${this.#text}.${(ns % SECOND_NS).toString().padStart(9, '0')}Z`;
   }
 
-  /** Gives the day in UTC, such as 2026-01-31. */
+  /** Returns the UTC date of a time in ns, such as 2026-01-31. */
   day(ns: bigint): string {
     this.#keep(ns);
     return this.#text.slice(0, 10);

@@ -15,7 +15,7 @@ function* lines(count: number, made = { count: 0 }): Generator<string, void, und
   for (made.count = 1; made.count <= count; made.count += 1) yield LINE;
 }
 
-it('holds little of a long report', async () => {
+it('buffers little of a long report', async () => {
   const file = join(folder, 'report');
   const made = { count: 0 };
   let pauses = 0;
@@ -28,7 +28,7 @@ it('holds little of a long report', async () => {
   expect(readdirSync(folder)).toEqual(['report']);
 });
 
-it('leaves the older file alone if it fails, and nothing of its own', async () => {
+it('on failure keeps the older file, and leaves no temporary one', async () => {
   const file = join(folder, 'report');
   writeFileSync(file, 'older');
   const interrupt = () => Promise.reject(new Error('interrupted'));
@@ -37,7 +37,7 @@ it('leaves the older file alone if it fails, and nothing of its own', async () =
   expect(readdirSync(folder)).toEqual(['report']);
 });
 
-it('puts no file in the place of a device or a folder', async () => {
+it('does not replace a device or a folder', async () => {
   await expect(writeReport(lines(1), folder, async () => {})).rejects.toThrow('is not a file');
   await expect(writeReport(lines(1), join(folder, 'a', 'b'), async () => {})).rejects.toThrow(
     '-o:',

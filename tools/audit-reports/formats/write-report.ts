@@ -3,14 +3,13 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { MisuseError } from '../../terminal/exit.ts';
 import { printing, printText } from '../../terminal/output.ts';
 
-/** This many characters are collected before they are written. */
+/** Number of characters that are buffered before a write. */
 const CHUNK_LENGTH = 1 << 16;
 
 /**
- * Writes pieces of text as they are made, and waits while the reader is behind. A file is there
- * whole or not at all. Without a file the text goes to stdout, whose reader may close it early.
- *
- * @param pause is called after each chunk, with the number of pieces so far
+ * Streams a report's texts to a file or stdout, with backpressure. A file appears atomically, by a
+ * rename. The reader of stdout may close it early.
+ * @param pause is awaited after each buffered write, with the number of texts so far
  */
 export async function writeReport(
   pieces: Iterable<string>,
@@ -53,7 +52,7 @@ async function inChunks(
 }
 
 async function openDraft(file: string, draft: string): Promise<FileHandle> {
-  // A rename would put a file in the place of a device or a folder.
+  // The final rename would replace a device or a folder.
   if (statSync(file, { throwIfNoEntry: false })?.isFile() === false) {
     throw new MisuseError(`-o: ${file} is not a file; without -o the report goes to stdout`);
   }

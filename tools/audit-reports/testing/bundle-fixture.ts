@@ -28,7 +28,7 @@ export interface FixtureTransfer {
   readonly debit: FixtureAccount;
   readonly credit: FixtureAccount;
   readonly amount: bigint;
-  /** The flag is that of a pending transfer or of a void, and otherwise 0. */
+  /** The flag `pending` or `voidPendingTransfer`. The default is 0. */
   readonly flags?: number;
   readonly code?: number;
   readonly userData32?: number;
@@ -38,7 +38,7 @@ export interface FixtureTransfer {
 
 interface State extends FixtureAccount {
   readonly otherUnit: number;
-  /** The balances are debits pending, debits posted, credits pending and credits posted. */
+  /** Debits pending, debits posted, credits pending and credits posted. */
   readonly balances: [bigint, bigint, bigint, bigint];
 }
 
@@ -54,11 +54,11 @@ export interface Cut {
 }
 
 /**
- * Keeps the books of a few units by plain addition, and writes bundles of them. It gives what the
- * ledger and its exporter would, without using either.
+ * A simple model of a few units' books that writes audit bundles, as the ledger and its exporter
+ * would, without using either.
  */
 export class BundleFixture {
-  /** The time in ns. Each entry is one second after the one before. */
+  /** The current time in ns. It advances by 1 s with each entry. */
   time = 1_767_225_600_000_000_000n;
   readonly ledgers: readonly Ledger[];
   readonly #units = new Map<number, Unit>();
@@ -68,15 +68,15 @@ export class BundleFixture {
     for (const unit of units) this.#units.set(unit, { entries: [], states: new Map() });
   }
 
-  /** A spread account must be added once for each unit. */
+  /** Adds an account to its unit. A spread (sharded) account must be added once for each unit. */
   addAccount(account: FixtureAccount): FixtureAccount {
     this.#addState({ ...account, otherUnit: 0, balances: [0n, 0n, 0n, 0n] });
     return account;
   }
 
   /**
-   * Books a transfer in one unit. For a transfer between two units it gives the function that
-   * completes it in the first.
+   * Books a transfer in one unit. For a cross-unit transfer, the returned function completes it in
+   * the originating unit.
    */
   transfer(transfer: FixtureTransfer): () => void {
     const { debit, credit } = transfer;
@@ -91,8 +91,8 @@ export class BundleFixture {
   }
 
   /**
-   * Gives debits minus credits posted of each account over all units. Clearing accounts are added
-   * up under 0.
+   * Returns each account's posted debits minus credits, summed over all units. Clearing accounts
+   * are summed under id 0.
    */
   static balancesOf({ states }: Cut): Map<bigint, bigint> {
     const sums = new Map<bigint, bigint>();
@@ -114,7 +114,7 @@ export class BundleFixture {
     };
   }
 
-  /** Writes a bundle of all accounts. With `from` null it starts with the books. */
+  /** Writes an audit bundle of all accounts. A null `from` means the beginning of the books. */
   write(folder: string, from: Cut | null, to: Cut): void {
     const units = [...this.#units].map(([unit, { entries }]) => {
       const first = from?.counts.get(unit) ?? 0;
@@ -150,7 +150,7 @@ export class BundleFixture {
     return state;
   }
 
-  /** Moves the balances that docs/reference/audit-format.md names for each leg. */
+  /** Updates the balances that docs/reference/audit-format.md specifies for each row kind. */
   #book(
     unit: number,
     transfer: FixtureTransfer,

@@ -16,7 +16,7 @@ interface Step {
   readonly credit: number;
   readonly amount: bigint;
   readonly flags: number;
-  /** The debit account's unit completes a transfer between units after this many steps. */
+  /** Number of steps after which the debit account's unit completes a cross-unit transfer. */
   readonly delay: number;
 }
 
@@ -38,8 +38,7 @@ export interface RandomBooks {
 }
 
 /**
- * Gives books of three units in which transfers between units are under way at both ends of the
- * period.
+ * Returns random books of 3 units, with cross-unit transfers in flight at both ends of the period.
  */
 export function randomBooks(amountMax = 2n ** 100n): fc.Arbitrary<RandomBooks> {
   const steps = fc.array(stepOf(amountMax), { maxLength: 12 });
@@ -65,7 +64,10 @@ export function randomBooks(amountMax = 2n ** 100n): fc.Arbitrary<RandomBooks> {
   });
 }
 
-/** The last account is spread, so each unit has a part of it. */
+/**
+ * Creates a ledger's test accounts. The last is a spread (sharded) account, with a part in each
+ * unit.
+ */
 function accountsOf(books: BundleFixture, ledger: number): FixtureAccount[] {
   const accounts: FixtureAccount[] = [];
   for (let i = 0; i < ACCOUNTS_A_LEDGER; i += 1) {
@@ -87,7 +89,7 @@ function book(
 ): () => void {
   const first = accounts[debit]!;
   const second = accounts[debit === credit ? (credit + 1) % accounts.length : credit]!;
-  // A spread account takes part in the unit of the other account.
+  // A spread account uses its part in the other account's unit.
   const at = (one: FixtureAccount, other: FixtureAccount) =>
     one.unit === 0 ? { ...one, unit: other.unit } : one;
   return books.transfer({ id, debit: at(first, second), credit: at(second, first), amount, flags });

@@ -9,7 +9,7 @@ export interface ReadStatement {
   /** The sum of the entries. */
   readonly change: bigint;
   readonly entries: number;
-  /** The summary gives the same figures. */
+  /** The number of entries and their net sum, as the statement's own summary reports them. */
   readonly summary: { readonly entries: number; readonly change: bigint };
 }
 
@@ -35,7 +35,7 @@ export function readStatements(xml: string): ReadStatement[] {
     });
 }
 
-/** Gives the first amount after the text that the pattern matches. */
+/** Returns the first amount after the match of the pattern `after`. */
 function amountIn(text: string, after: string): bigint {
   const [, decimal = '', side] = new RegExp(after + AMOUNT).exec(text)!;
   const minor = BigInt(decimal.replace('.', ''));
