@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const POLL_MS = 20;
 
 /**
- * Waits until the condition holds, and gives the time that this took, in ms. Throws if it takes
- * longer than `withinMs`.
+ * Polls until `condition` holds, and returns the elapsed time in ms. Throws after `withinMs`, with
+ * `what` in the message.
  */
 export async function until(
   what: string,

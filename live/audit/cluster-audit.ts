@@ -5,23 +5,23 @@ import { writePolicy } from '../../tools/audit/policy-file.ts';
 import { sealEverywhere } from './seal-everywhere.ts';
 
 /**
- * A server that has just begun tells its keys late, for its audit log gets what others leave of the
- * processor.
+ * Timeout for fetching a server's audit signing keys. It is long because the audit log runs at low
+ * CPU priority, so a server that has just started answers late.
  */
 const KEYS_MS_MAX = 30_000;
-/** The secret file is looked at for a new line this often. */
+/** Interval at which the audit secret file is polled for changes. */
 const SECRET_LOOK_MS = 1_000;
 
 /**
- * Writes the policy by which auditors check a local cluster, and has its audit log sealed on
- * request.
+ * Maintains a local cluster's audit policy (the file of public keys that auditors verify against),
+ * and forces signed checkpoints of its audit log on request.
  */
 export class ClusterAudit {
   readonly #calls: AuditCalls;
   readonly #policyFile: string;
   readonly #secretFile: string;
   readonly #log: LogLine;
-  /** Gives the addresses of the servers that answer now. */
+  /** Returns the addresses of the servers that are currently ready and not paused. */
   readonly #addresses: () => string[];
   #isStopping = false;
 
@@ -40,8 +40,8 @@ export class ClusterAudit {
   }
 
   /**
-   * Writes the policy now and whenever the secret file brings new keys: auditors must know a key
-   * before it signs.
+   * Writes the audit policy (the servers' public keys) now, and again whenever the secret file
+   * changes, because auditors must know a key before it signs.
    */
   async start(): Promise<void> {
     await this.writePolicy(this.#addresses());
@@ -51,7 +51,8 @@ export class ClusterAudit {
   }
 
   /**
-   * Adds the keys of these servers to the policy, and keeps those of servers that do not answer.
+   * Adds the public keys of the servers at `addresses` to the audit policy file. The keys of
+   * servers that do not answer are kept.
    */
   async writePolicy(addresses: readonly string[]): Promise<void> {
     const asked = addresses.map((address) =>
@@ -66,14 +67,14 @@ export class ClusterAudit {
   }
 
   /**
-   * Comes back once every server that answers has signed checkpoints of all that was answered.
-   * Throws if that takes longer.
+   * Resolves once every responsive server has signed audit checkpoints that cover all acknowledged
+   * writes. Throws after `withinMs`.
    */
   async seal(withinMs: number): Promise<void> {
     await sealEverywhere(this.#calls, this.#addresses(), withinMs);
   }
 
-  /** Stops looking for new keys, while `seal` still works. */
+  /** Stops watching the audit secret file for new keys. `seal` keeps working. */
   unwatch(): void {
     this.#isStopping = true;
     unwatchFile(this.#secretFile, this.#secretChanged);

@@ -18,13 +18,13 @@ function servers(isWell: (address: string, call: number) => boolean) {
   return { covered, seal };
 }
 
-it('another server seals where the first one has no leader, and that one follows', async () => {
+it('another server starts the seal if the first has no leader, and the first then catches up', async () => {
   const { covered, seal } = servers((address, call) => address !== 'one' || call > 3);
   await sealEverywhere({ seal }, ['one', 'two', 'three'], 5_000);
   expect([...covered].sort()).toEqual(['one', 'three', 'two']);
 });
 
-it('what no server can is told once the time is over', async () => {
+it('throws the last error at the timeout if no server can seal', async () => {
   const { seal } = servers(() => false);
   await expect(sealEverywhere({ seal }, ['one', 'two'], 150)).rejects.toThrow('has no leader');
 });

@@ -4,9 +4,11 @@ import { type AuditCalls, atKeeper } from '../../server/audit/calls.ts';
 const PAUSE_MS = 100;
 
 /**
- * Comes back once the servers at all these addresses have signed checkpoints of all that was
- * answered. Another server answers for one that lacks the log of epochs. Any of them may begin, for one that has just
- * lost its leaders can't. Throws if it takes longer.
+ * Resolves once the servers at all `addresses` have signed audit checkpoints that cover all
+ * acknowledged writes. Throws after `withinMs`.
+ * Each server is tried for starting the epoch seal (balance snapshot), because one that has just
+ * lost contact with the leaders can't. A server without the log of epochs redirects to one that has
+ * it.
  */
 export async function sealEverywhere(
   calls: Pick<AuditCalls, 'seal'>,
@@ -15,7 +17,10 @@ export async function sealEverywhere(
 ): Promise<void> {
   const untilMs = performance.now() + withinMs;
   const leftMs = () => Math.max(1, untilMs - performance.now());
-  /** Asks these servers in turn until one can seal. */
+  /**
+   * Tries the servers round-robin until one seals `epoch`, or a new epoch if that is 0. Returns the
+   * epoch.
+   */
   const seal = async (among: readonly string[], epoch: number): Promise<number> => {
     for (let tried = 0; ; tried += 1) {
       try {

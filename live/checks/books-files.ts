@@ -3,20 +3,21 @@ import { booksFile } from '../../server/books/file/connection.ts';
 import { verifyBooks } from '../../server/books/verify/verify.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 
-/** Names the SQLite files of a server's books, unit after unit. */
+/** Returns the paths of a server's SQLite books, one file per unit, in unit order. */
 export function booksFilesOf({ folder }: { readonly folder: string }, units: number): string[] {
   const books = join(folder, 'data', 'books');
   return Array.from({ length: units }, (_, i) => booksFile(books, i + 1));
 }
 
+/** Locates the SQLite books of a local cluster: its servers, and which units each one has. */
 export interface Books extends Pick<LocalCluster, 'servers' | 'units'> {
-  /** Without this every server holds every unit. */
+  /** Whether a server has a replica of a unit. If omitted, every server has all units. */
   readonly holds?: (server: number, unit: number) => boolean;
 }
 
 /**
- * Works every balance, digest and history of a stopped cluster out from the rows of its books, and
- * tells which files say otherwise.
+ * Recomputes every balance, digest and history of a stopped cluster from the rows of its SQLite
+ * books. Returns one message per file whose stored values differ.
  */
 export function verifyFiles({ servers, units, holds }: Books): string[] {
   const files = servers.flatMap((server) =>

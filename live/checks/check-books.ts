@@ -26,12 +26,13 @@ export interface BooksCheck {
   readonly duplicates: number;
 }
 
-/** Ids of clearing accounts have this high half. */
+/** The high 64 bits of the id of every clearing account. */
 const CLEARING_PARTY = 2n ** 64n - 1n;
 
 /**
- * The queries leave out the applied index, which idle entries raise too, and the indexes, whose form
- * depends on when each server has folded. `row_sum` covers the entries of the history.
+ * Queries whose results must be equal on all replicas. They omit the applied index, which idle
+ * entries also raise, and the secondary indexes, whose layout depends on when each server wrote
+ * back. `row_sum` covers the history index's entries.
  */
 const TABLES = [
   'SELECT id, timestamp, burnt FROM transfer_id WHERE burnt <> 0 ORDER BY id',
@@ -43,9 +44,9 @@ const TABLES = [
 ] as const;
 
 /**
- * Reads the SQLite files of a stopped cluster: whether all servers have the same
- * books, whether debits equal credits in each unit and over all customers' accounts, and whether
- * every acknowledged id stands there once.
+ * Checks the SQLite books of a stopped cluster: that all servers have identical content, that
+ * debits equal credits in each unit and over all customer accounts, that no `acknowledged` transfer
+ * id is missing, and that no id is booked twice.
  */
 export function checkBooks(
   cluster: Pick<LocalCluster, 'servers' | 'units'>,
@@ -62,11 +63,14 @@ export function checkBooks(
   };
 }
 
-/** A server's books, all units together. */
+/** Summary of one server's SQLite books, over all units. */
 interface ReplicaBooks {
   readonly digest: string;
   readonly balanced: boolean;
-  /** How often each transfer stands in the books; the far leg of a crossing does not count. */
+  /**
+   * Number of times that each transfer id is booked. The credit-side row of a cross-unit transfer
+   * is not counted.
+   */
   readonly seen: Map<bigint, number>;
 }
 
@@ -76,7 +80,7 @@ function readCopy(files: readonly string[]): ReplicaBooks {
   let balanced = true;
   let ownDebits = 0n;
   for (const file of files) {
-    // The readers hide where a replica has begun a block.
+    // The readers hide the storage block boundaries, which may differ between replicas.
     const opened = new CheckedFile(file, { open: converting(openToRead) });
     const books = opened.database;
     for (const row of accountsOf(opened)) digest.update(row);
@@ -99,14 +103,14 @@ function readCopy(files: readonly string[]): ReplicaBooks {
     }
     books.close();
   }
-  // The clearing accounts of a unit balance it by themselves; without them only all units together
-  // can.
+  // Each unit balances by itself only with its clearing accounts. Without them, only the sum over
+  // all units is 0.
   balanced &&= ownDebits === 0n;
   return { digest: digest.digest('hex'), balanced, seen };
 }
 
 /**
- * Gives the debits less the credits of a unit: posted, pending, and posted without the clearing
+ * Returns a unit's debits minus its credits: posted, pending, and posted without the clearing
  * accounts.
  */
 function sumAccounts(file: CheckedFile): { posted: bigint; pending: bigint; own: bigint } {
@@ -126,7 +130,8 @@ function countTransfers(rows: Buffer, seen: Map<bigint, number>): void {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS * WORD_BYTES) {
     const row = rows.subarray(at);
     const leg = row.readUInt32LE(TransferRowWord.kind * 4) & 0xff;
-    // The far leg of a crossing and rows that are no transfers have the higher numbers.
+    // Skip the credit side of a cross-unit transfer, and the higher row kinds, which are not
+    // transfers.
     if (leg >= RowKind.creditSide) continue;
     const id = u128At(row, 0);
     seen.set(id, (seen.get(id) ?? 0) + 1);

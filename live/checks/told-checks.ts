@@ -6,19 +6,19 @@ import { checkBooks } from './check-books.ts';
 import type { Told } from './told.ts';
 
 const IDS_AT_ONCE = 4_000;
-/** About this many acknowledged transfers are asked for once more. */
+/** Approximate number of acknowledged transfers that are resent to check idempotency. */
 const ASKED_AGAIN = 20;
-/** This many faults are named; the others are counted. */
+/** Maximum number of problems that are listed in full. The rest are only counted. */
 const NAMED_MAX = 5;
 
 /**
- * Compares what the clients were told with what the ledger shows through every zone. Each check
- * gives what is wrong.
+ * Compares the results that clients received with what each server of a local cluster returns. Each
+ * check returns a list of problems, which is empty if it passes.
  */
 export class Checks {
   readonly #cluster: LocalCluster;
   readonly #told: Told;
-  /** Each of these clients asks one zone and no other. */
+  /** One client per server, without failover to other servers. */
   readonly #clients: readonly EvenkeelClient[];
 
   constructor(cluster: LocalCluster, told: Told) {
@@ -28,7 +28,8 @@ export class Checks {
   }
 
   /**
-   * Checks that acknowledged transfers show as they were first told, and refused ones not at all.
+   * Checks through every server that the acknowledged transfers among `ids` exist as acknowledged,
+   * and that the refused ones don't exist.
    */
   async compare(ids: readonly bigint[]): Promise<string[]> {
     const found = await Promise.all(
@@ -37,7 +38,10 @@ export class Checks {
     return found.flat();
   }
 
-  /** Checks that some transfers get the same answer when they are asked for once more. */
+  /**
+   * Resends a sample of the acknowledged transfers among `ids`, and checks that each returns
+   * `exists` with its original timestamp.
+   */
   async askAgain(ids: readonly bigint[]): Promise<string[]> {
     const { acknowledged } = this.#told;
     const known = ids.filter((id) => acknowledged.has(id));
@@ -54,7 +58,10 @@ export class Checks {
     return wrong;
   }
 
-  /** Checks that the sums of every account are those of the acknowledged transfers. */
+  /**
+   * Checks through every server that each account's posted debits and credits equal the sums of its
+   * acknowledged transfers.
+   */
   async compareSums(accounts: readonly bigint[]): Promise<string[]> {
     const wrong: string[] = [];
     for (const client of this.#clients) {
@@ -70,8 +77,8 @@ export class Checks {
   }
 
   /**
-   * Checks that the files of the stopped cluster are equal, balanced, whole, and true to their own
-   * rows.
+   * Checks that the stopped cluster's SQLite books are identical on all servers, are balanced,
+   * contain each acknowledged transfer once, and match a recomputation from their rows.
    */
   checkFiles(): string[] {
     const books = checkBooks(this.#cluster, [...this.#told.acknowledged.keys()]);
@@ -114,7 +121,7 @@ export class Checks {
   }
 }
 
-/** Names the first few faults, and counts the others. */
+/** Shortens a list of problems to the first `LISTED_MAX` and a line "and N more". */
 export function named(wrong: readonly string[]): string[] {
   if (wrong.length <= NAMED_MAX) return [...wrong];
   return [...wrong.slice(0, NAMED_MAX), `and ${wrong.length - NAMED_MAX} more`];

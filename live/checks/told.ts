@@ -1,18 +1,20 @@
 import type { NewTransfer, TransferResult } from '../../client/index.ts';
 
-/** An acknowledged transfer with its answer, which every later answer must repeat. */
+/** An acknowledged transfer with its booking timestamp, which every later response must repeat. */
 export interface Acknowledged {
   readonly transfer: NewTransfer;
   readonly timestamp: bigint;
 }
 
-/** Keeps what the clients were told, to compare it with what the ledger holds. */
+/**
+ * Records the transfer results that clients received, for comparison with the ledger's contents.
+ */
 export class Told {
-  /** The acknowledged transfers by id, in the order of their answers. */
+  /** Acknowledged transfers by id, in the order in which their responses arrived. */
   readonly acknowledged = new Map<bigint, Acknowledged>();
-  /** Ids of transfers that the ledger's rules refused for good. */
+  /** Ids of the transfers that the ledger refused with a final status. */
   readonly refused = new Set<bigint>();
-  /** The debits and credits of every account by its acknowledged transfers. */
+  /** Total debits and credits of the acknowledged transfers, by account id. */
   readonly sums = new Map<bigint, { debits: bigint; credits: bigint }>();
 
   note(transfer: NewTransfer, result: Pick<TransferResult, 'ok' | 'timestamp'>): void {

@@ -12,22 +12,28 @@ const POLL_MS = 25;
 interface Viewed {
   readonly local: LocalServer;
   readonly client: EvenkeelClient;
-  /** Null until the server has said how it stands. */
+  /** The topology that the server last reported. Null before its first response. */
   view: Topology | null;
-  /** This process gave the view. */
+  /** Id of the process that reported `view`. Null before the first response. */
   pid: number | null;
-  /** Looks at a server follow one another, or an older view could come last. */
+  /**
+   * The latest poll of this server. Polls are serialized, so that an older response can't overwrite
+   * a newer one.
+   */
   looking: Promise<void>;
 }
 
-/** A server with the units that it leads. */
+/** A server, with the ids of the units that it leads. */
 export interface Leading {
   readonly id: number;
   readonly zone: string;
   readonly leads: readonly number[];
 }
 
-/** Asks the servers of a cluster how they stand, and keeps each one's last answer. */
+/**
+ * Polls each server of a local cluster for its view of the topology (roles, terms and log indexes),
+ * and caches the latest response.
+ */
 export class Views {
   readonly #cluster: LocalCluster;
   readonly #servers: readonly Viewed[];
@@ -35,8 +41,8 @@ export class Views {
   #isStopping = false;
 
   /**
-   * A server that does not answer within the `patience` keeps its last view. `onView` is told of
-   * every answer.
+   * A server that does not answer within the clients' `timeouts` keeps its last view. `onView` is
+   * called with every response.
    */
   constructor(
     cluster: LocalCluster,
@@ -59,7 +65,8 @@ export class Views {
   }
 
   /**
-   * Asks each server again and again until the cluster stops, with this pause after each answer.
+   * Polls every server in the background until the cluster stops, pausing for `everyMs` after each
+   * response.
    */
   poll(everyMs: number): void {
     const poll = async (server: Viewed) => {
@@ -71,13 +78,16 @@ export class Views {
     for (const server of this.#servers) void poll(server);
   }
 
-  /** Asks every server that has a process, and gives what `all` is then. */
+  /** Polls every running server once, and returns the latest topology reported by each. */
   async look(): Promise<Topology[]> {
     await Promise.all(this.#servers.map((server) => this.#look(server)));
     return this.all;
   }
 
-  /** Gives the last answers of all processes that run now. */
+  /**
+   * The latest topology reported by each running server process. Reports from ended processes are
+   * omitted.
+   */
   get all(): Topology[] {
     return this.#servers.flatMap(({ local, view, pid }) =>
       view !== null && local.pid === pid ? [view] : [],
@@ -85,8 +95,8 @@ export class Views {
   }
 
   /**
-   * Finds the server that leads a unit: of two that believe to, the one of the later term. 0 stands
-   * for none.
+   * Returns the id of the server that leads `unit`, or 0 if none does. If two claim to lead, the
+   * higher term wins.
    */
   leaderOf(unit: number): number {
     let leader = 0;
@@ -100,7 +110,7 @@ export class Views {
     return leader;
   }
 
-  /** Lists every server, those that lead most units first. */
+  /** All servers with the units that they lead, those with the most units first. */
   get leading(): Leading[] {
     const units = Array.from({ length: this.#cluster.units }, (_, i) => i + 1);
     const leaders = units.map((unit) => this.leaderOf(unit));
@@ -114,8 +124,8 @@ export class Views {
   }
 
   /**
-   * Comes back when all servers stand at the same entry of every unit, in memory and in their
-   * books. Gives the time that this took, in ms.
+   * Resolves when all replicas of every unit have applied and written back the same log entry.
+   * Returns the elapsed time in ms. Throws `not_level` after `withinMs`.
    */
   async untilLevel(withinMs = LEVEL_MS_MAX): Promise<number> {
     const startMs = performance.now();
@@ -133,7 +143,10 @@ export class Views {
     }
   }
 
-  /** Ends a wait that can no longer succeed, and that would keep the process from exiting. */
+  /**
+   * Throws if the cluster is stopping. Polling loops call it to end a wait that can't succeed and
+   * would keep the process alive.
+   */
   throwIfStopped(): void {
     if (this.#isStopping) throw new Error('the cluster is stopped');
   }
@@ -153,7 +166,10 @@ export class Views {
   }
 }
 
-/** True if all copies of every unit stand at the same entry, in memory and in their books. */
+/**
+ * Whether all replicas of every unit have committed, applied and written back the same log entry,
+ * with equal execution digests.
+ */
 export function areLevel(views: readonly Topology[]): boolean {
   return (views[0]?.units ?? []).every(({ id }) => {
     const copies = copiesOf(views, id).map(({ unit }) => unit);

@@ -5,8 +5,8 @@ import type { LocalCluster } from './local-cluster.ts';
 type Settings = Omit<ClientOptions, 'addresses'>;
 
 /**
- * Lists the addresses of all servers for a client that turns to the others only while server `id`
- * is away.
+ * Returns the addresses of all servers with server `id` first, for a client that prefers that
+ * server and fails over to the others.
  */
 export function addressesFrom({ servers }: Pick<LocalCluster, 'servers'>, id: number): string[] {
   const own = servers.filter((server) => server.id === id);
@@ -15,7 +15,7 @@ export function addressesFrom({ servers }: Pick<LocalCluster, 'servers'>, id: nu
 }
 
 /**
- * Connects a client beside each server, which turns to the others only while that one is away. The
+ * Creates one client per server, which prefers that server and fails over to the others. The
  * clients close when the cluster stops.
  */
 export function clientsOf(cluster: LocalCluster, settings: Settings = {}): EvenkeelClient[] {
@@ -24,15 +24,15 @@ export function clientsOf(cluster: LocalCluster, settings: Settings = {}): Evenk
 }
 
 /**
- * Connects a client to each server that asks no other one. The clients close when the cluster
- * stops.
+ * Creates one client per server, without failover to other servers. The clients close when the
+ * cluster stops.
  */
 export function loneClientsOf(cluster: LocalCluster, settings: Settings = {}): EvenkeelClient[] {
   const lists = cluster.servers.map(({ address }) => [address]);
   return connect(cluster, lists, settings);
 }
 
-/** Connects a client to each list of addresses. The clients close when the cluster stops. */
+/** Creates one client per list of addresses. The clients close when the cluster stops. */
 export function connect(
   cluster: LocalCluster,
   lists: readonly GroupedOptions['addresses'][],
@@ -45,11 +45,16 @@ export function connect(
   return clients;
 }
 
-/** A client that can start anew, without a connection, as after the start of its process. */
+/**
+ * Holds a client that can be replaced by a new, unconnected one, to imitate a restart of the
+ * application.
+ */
 export class RestartableClient {
   readonly addresses: readonly string[];
   readonly #settings: Settings;
-  /** These have followed their cluster's successor. */
+  /**
+   * The client instances that have switched to the successor cluster after a disaster promotion.
+   */
   readonly followers = new Set<EvenkeelClient>();
   onFollowed: () => void = () => {};
   readonly #all: EvenkeelClient[] = [];
@@ -64,7 +69,10 @@ export class RestartableClient {
     return this.#all.at(-1)!;
   }
 
-  /** The client from before still waits for its last answers. */
+  /**
+   * Replaces the current client by a new one. The previous client stays open for its outstanding
+   * responses.
+   */
   restart(clusterId?: string): void {
     const onEvent = ({ kind }: ClientEvent): void => {
       if (kind !== 'succeeded') return;

@@ -20,8 +20,9 @@ import {
 import { excludePorts, freePorts, isFree } from './free-ports.ts';
 
 /**
- * The first server listens this far above the first port, and each next one a port higher. HTTP takes
- * the ports of the control sockets where there are none: any others might be those of a second cluster.
+ * Offset from `firstPort` of the first server's port, by purpose. Each further server listens one
+ * port higher. HTTP uses the control sockets' ports unless a drill needs them, because any other
+ * range might belong to a second cluster.
  */
 const PORT_OFFSETS = { client: 0, peer: 10, control: 20, http: 20, console: 25, metrics: 30 };
 
@@ -32,46 +33,55 @@ export const ZONES = [
 ];
 
 export interface LocalClusterPlanOptions {
-  /** The whole cluster keeps its data in this folder, which is made if there is none. */
+  /** Folder for the data of the whole cluster. It is created if missing. */
   readonly dataDir: string;
   readonly units: number;
-  /** So many of the units are spare. @default 0 */
+  /** Number of `units` that are spare (kept nearly empty for later growth). @default 0 */
   readonly spareUnits?: number;
   readonly zones: 1 | 3;
-  /** These zones and servers replace the usual ones. */
+  /** Zones and servers to use instead of the default layout. */
   readonly places?: Pick<Topology, 'zones' | 'servers'>;
-  /** How many servers each zone has; one unless said otherwise. */
+  /** Number of servers in each zone. The default is 1 per zone. */
   readonly serversPerZone?: readonly number[];
   /**
-   * How much of the leadership each zone gets, as in the configuration. By default the near zones
-   * lead and the far one doesn't.
+   * Each zone's relative share of the leaders, as `leaderWeight` in the configuration. By default
+   * the two nearby zones lead and the remote one doesn't.
    */
   readonly leaderWeights?: readonly number[];
-  /** Whether zones of other cities will join, whose links are then slow too. @default false */
+  /**
+   * Whether zones in other cities will join later. If so, their links get the emulated inter-city
+   * delay too. @default false
+   */
   readonly grows?: boolean;
-  /** All ports count from this one. Without it servers take whatever is free at the moment. */
+  /** Port from which all the servers' ports are counted. If omitted, free ports are chosen. */
   readonly firstPort?: number;
   /**
-   * Whether servers open control sockets, through which their links can be cut and slowed.
-   * @default false
+   * Whether servers open control sockets, through which the links between them can be cut and
+   * slowed. @default false
    */
   readonly drill?: boolean;
   /**
-   * Whether servers speak TLS to each other, by a CA in the cluster's folder. Programs may speak
+   * Whether servers use TLS between each other, with a CA in the cluster's folder. Clients may use
    * plaintext either way. @default true
    */
   readonly tls?: boolean;
-  /** Whether each server serves a console to browsers. @default false */
+  /** Whether each server serves the web console. @default false */
   readonly consoles?: boolean;
   /** Whether each server serves the HTTP/JSON API. @default false */
   readonly http?: boolean;
-  /** Whether servers on free ports serve metrics, as those on fixed ports do. @default false */
+  /**
+   * Whether servers serve metrics even without `firstPort`. With `firstPort` they always do.
+   * @default false
+   */
   readonly metrics?: boolean;
-  /** These common names get certificates and administer. A new cluster then has rights in force. */
+  /**
+   * Common names that get a client certificate and the administrator role. If any are given, a new
+   * cluster enforces access rights.
+   */
   readonly administrators?: readonly string[];
   /**
-   * These settings replace the defaults on all servers. The default links are those of two near
-   * zones and a far one.
+   * Settings that replace the defaults on all servers. The default `links` emulate two nearby zones
+   * and a remote one.
    */
   readonly overrides?: Partial<
     Pick<
@@ -81,10 +91,11 @@ export interface LocalClusterPlanOptions {
   >;
 }
 
+/** The identity, folder, ports and configuration of one server of a local cluster. */
 export interface ServerPlan {
   readonly id: number;
   readonly zone: string;
-  /** This folder holds the server's configuration, data and log output. */
+  /** Folder with the server's configuration, data and log output. */
   readonly folder: string;
   readonly address: string;
   readonly ports: readonly { readonly use: string; readonly port: number }[];
@@ -93,9 +104,9 @@ export interface ServerPlan {
 }
 
 /**
- * Plans the servers of a cluster on this machine and writes their configurations. Throws
- * `bad_config`, `data_folder_foreign` if the folder was made for another cluster, `folder_promoted`,
- * `port_in_use`, and with fixed ports `data_folder_locked`; nothing was changed then.
+ * Plans the servers of a cluster on this machine, and writes their configurations and certificates.
+ * Throws, before changing anything, `bad_config`, `data_folder_foreign` (the folder belongs to
+ * another cluster), `folder_promoted`, `port_in_use`, or with fixed ports `data_folder_locked`.
  */
 export async function planCluster(options: LocalClusterPlanOptions): Promise<ServerPlan[]> {
   const { units, firstPort, drill = false, tls = true, administrators = [] } = options;
@@ -104,7 +115,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   const { zones, servers } = options.places ?? usualPlaces(options);
   const zoneOfServers = servers.map(({ zone }) => zone);
   const cluster = clusterIn(root, options, zoneOfServers);
-  // The configuration of a promoted server must not be written anew.
+  // A promoted server's configuration must not be overwritten.
   for (const { id, zone } of servers) {
     const folder = serverFolderOf(root, zone, id);
     assertNotPromoted(join(folder, 'data'), cluster.clusterId, configFileOf(folder));
@@ -155,7 +166,8 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
     ];
     return { id, zone, folder, address, ports: used, controlPort, config };
   });
-  // A cluster that runs from this folder will read its configurations again: they must stay.
+  // If a cluster is already running from this folder, it will reread its configurations, so fail
+  // before overwriting them.
   if (firstPort !== undefined) {
     await checkPorts(plans);
     for (const plan of plans) checkUnlocked(plan);
@@ -178,23 +190,26 @@ function usualPlaces(options: LocalClusterPlanOptions): Pick<Topology, 'zones' |
   return { zones, servers: places.map((zone, i) => ({ id: i + 1, zone })) };
 }
 
-/** Gives what a browser opens for the console of a server that has one. */
+/** Returns the URL of a server's web console. The server must have one. */
 export function consoleUrlOf({ config }: ServerPlan): string {
   return `http://${config.consoleListen}/`;
 }
 
-/** Gives the base URL of the HTTP/JSON API of a server that has one. */
+/** Returns the base URL of a server's HTTP/JSON API. The server must have one. */
 export function httpUrlOf({ config }: ServerPlan): string {
   return `http://${config.httpListen}`;
 }
 
-/** A configuration can't name the zones that join later, so a rule for all links comes first. */
+/**
+ * Returns the emulated network delays between `zones`. With `grows`, they begin with a wildcard
+ * rule for the inter-city delay, because a configuration can't name zones that join later.
+ */
 export function linksOf(zones: Parameters<typeof cityLinks>[0], grows: boolean): LinkRule[] {
   const far = grows ? [{ from: '*', to: '*', delayMs: REMOTE_DELAY_MS }] : [];
   return [...far, ...cityLinks(zones)];
 }
 
-/** Throws `port_in_use` if somebody listens where the servers want to. */
+/** Throws `port_in_use` if any planned port of the servers is taken. */
 export async function checkPorts(plans: readonly ServerPlan[]): Promise<void> {
   for (const { id, zone, ports } of plans) {
     for (const { use, port } of ports) {
@@ -205,14 +220,14 @@ export async function checkPorts(plans: readonly ServerPlan[]): Promise<void> {
   }
 }
 
-/** Throws `data_folder_locked` if this server runs already, on other ports. */
+/** Throws `data_folder_locked` if the server is already running, on other ports. */
 function checkUnlocked({ zone, config: { clusterId, server, dataDir } }: ServerPlan): void {
   try {
     if (clusterIdOf(dataDir) === null) return;
     const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
     openDataFolder(dataDir, identity, []).release();
   } catch (error) {
-    // The server tells of other faults of its folder itself, and the others may go on without it.
+    // The server reports other problems with its folder itself, and the cluster may run without it.
     if (error instanceof EvenkeelError && error.code === 'data_folder_locked') throw error;
   }
 }
@@ -256,7 +271,10 @@ async function portsFor(
   };
 }
 
-/** The addresses of consoles and of HTTP are printed, so a taken port stops no cluster. */
+/**
+ * Returns the `wanted` ports, replacing each one that is taken by its counterpart in `others`. Used
+ * for the console and HTTP, whose addresses are printed and so need not be fixed.
+ */
 function orFree(wanted: readonly number[], others: readonly number[]): Promise<number[]> {
   return Promise.all(wanted.map(async (port, i) => ((await isFree(port)) ? port : others[i]!)));
 }

@@ -4,8 +4,8 @@ import type { ControlCommand, ControlReply } from '../../server/node/process/con
 const TIMEOUT_MS = 2_000;
 
 /**
- * Sends one command to the control socket of a server on this machine. Throws if the server can't
- * do it.
+ * Sends one command to the drill control socket of a server on this machine, and returns the
+ * `status` of the reply. Throws if the command fails or times out.
  */
 export async function control(port: number, command: ControlCommand): Promise<unknown> {
   const reply = await new Promise<ControlReply>((resolve, reject) => {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /**
- * Gives `work` a folder for the data of local servers: `keep` if the user gave it, else a new one
- * that is removed afterwards.
+ * Runs `work` with a data folder for local servers: `keep` if it is given, otherwise a temporary
+ * folder that is removed afterwards.
  */
 export function withDataFolder(
   keep: string | undefined,

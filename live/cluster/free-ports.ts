@@ -7,25 +7,28 @@ import { EvenkeelError } from '../../server/core/error.ts';
 const HOST = '127.0.0.1';
 
 /**
- * The ports end below 32768. From there on, the kernel gives them to outgoing connections and to
- * listeners on port 0, and could do so while the server that they are meant for is not running.
+ * Start of the range from which ports are allocated. The range ends below 32768, where the kernel's
+ * ephemeral ports begin, because the kernel could reuse one of those while its server is down.
  */
 const FIRST_PORT = 11_000;
 const BLOCKS = 140;
 const BLOCK_PORTS = 64;
 
-/** The ports of this process's blocks that have not been returned yet. */
+/** Ports that this process has reserved and `freePorts` has not yet returned. */
 const unused: number[] = [];
 const excluded = new Set<number>();
 
-/** Keeps `freePorts` from returning ports that a user has chosen, even while nobody listens on them. */
+/**
+ * Prevents `freePorts` from returning `ports`, which a user has chosen, even while nobody listens
+ * on them.
+ */
 export function excludePorts(ports: readonly number[]): void {
   for (const port of ports) excluded.add(port);
 }
 
 /**
- * Finds ports that nobody listens on. While this process lives, no other call returns them, here
- * or in another process. Throws `port_in_use` if none is left.
+ * Returns `count` TCP ports that nobody listens on. While this process lives, no other call returns
+ * them, in this process or another. Throws `port_in_use` if none is left.
  */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
@@ -37,7 +40,10 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** A block belongs to the process that has locked its first port. */
+/**
+ * Reserves a block of `BLOCK_PORTS` ports for this process, by locking the block's first port.
+ * Throws `port_in_use` if all blocks are taken.
+ */
 async function reserveBlock(): Promise<void> {
   const start = randomInt(BLOCKS);
   for (let i = 0; i < BLOCKS; i++) {
@@ -51,7 +57,10 @@ async function reserveBlock(): Promise<void> {
   throw new EvenkeelError('port_in_use', message);
 }
 
-/** Binds a UDP port until the process exits, which leaves the TCP port free. False if it is taken. */
+/**
+ * Takes an inter-process lock by binding a UDP port until the process exits, which leaves the TCP
+ * port free. Returns false if the port is taken.
+ */
 async function lock(port: number): Promise<boolean> {
   const socket = createSocket('udp4').unref();
   try {

@@ -8,15 +8,15 @@ import { serverFolderOf, writeConfig } from '../../tools/local/cluster-folder.ts
 import { linksOf, type ServerPlan } from './cluster-plan.ts';
 import { freePorts } from './free-ports.ts';
 
-/** With these zones beside the first three a cluster has five rooms in three cities. */
+/** Two zones that extend the default three to five zones in three cities. */
 export const FURTHER_ZONES: readonly NewZone[] = [
   { name: 'sz1', city: 'shenzhen', leaderWeight: 1 },
   { name: 'sz2', city: 'shenzhen', leaderWeight: 1 },
 ];
 
 /**
- * Plans a server in each of these zones that waits to be added, and writes its configuration.
- * `newest` is the server with the highest id so far.
+ * Plans a server in each of `newZones` that will wait to be added to the cluster, and writes its
+ * configuration. `newest` is the server with the highest id so far.
  */
 export async function planJoiners(
   newest: ServerPlan,

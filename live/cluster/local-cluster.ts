@@ -24,74 +24,86 @@ import { LocalServer, type LocalServerEvents } from './local-server.ts';
 
 export interface LocalClusterOptions extends LocalClusterPlanOptions {
   /**
-   * This command runs a server once it is given `--config FILE --supervised` and perhaps `--drill`.
-   * It comes from whoever starts the cluster, for this folder may not import commands.
+   * Command line that runs a server, to which `--config FILE --supervised` and possibly `--drill`
+   * are appended. The caller supplies it because `live/` may not import `cmd/`.
    */
   readonly command: readonly string[];
-  /** Told what happens to the servers, for people to read. */
+  /** Receives human-readable messages about the servers' starts, exits and failures. */
   readonly log?: LogLine;
   /**
-   * Told every second, until all servers are ready, which ones aren't and what each of them waits
-   * for. A start has no time limit.
+   * Called every second during startup with a text on which servers are not ready, and what each
+   * waits for. Startup has no timeout.
    */
   readonly onWait?: (text: string) => void;
 }
 
-/** Counts what one direction of a link has done to messages since its sender's process began. */
+/**
+ * Message counters of one direction of an emulated link between two servers, since the sender's
+ * process started.
+ */
 export interface LinkCount {
   readonly from: number;
   readonly to: number;
-  /** The sender's process, for the next one counts from 0. */
+  /** The sender's process id. The counters restart at 0 in a new process. */
   readonly pid: number;
+  /** Messages submitted for sending. */
   readonly pushed: number;
+  /** Messages discarded because the link was cut. */
   readonly vanished: number;
+  /** Retransmissions caused by emulated packet loss. */
   readonly repeated: number;
 }
 
 interface LocalClusterEvents extends Pick<LocalServerEvents, 'exit' | 'restarted'> {
-  /** All servers are about to end, so that clients need not wait for them any longer. */
+  /** Emitted just before all servers are stopped, so that clients can close instead of waiting. */
   stopping: [];
 }
 
 const TELL_MS = 1_000;
-/** A server gets this long to learn of the supervisor's role. */
+/**
+ * Maximum time for a server to learn that the supervising process has been granted the auditor
+ * role.
+ */
 const GRANT_MS_MAX = 30_000;
 /**
- * SIGKILL follows SIGTERM after this time: a server gives its books 3 s, and closes a file for each
- * unit.
+ * Base grace period between SIGTERM and SIGKILL, to which `STOP_UNIT_MS_MAX` is added per unit. A
+ * stopping server allows 3 s to write its SQLite books, and closes one file per unit.
  */
 const STOP_MS_MAX = 5_000;
 const STOP_UNIT_MS_MAX = 50;
 /**
- * The last checkpoints of the audit log may take this long. A healthy cluster of few units needs
- * some 200 ms, unless a large seal is spread out for customers who still book.
+ * Base timeout for the audit log's final checkpoints when the cluster stops. A healthy cluster with
+ * few units needs about 200 ms, unless a large epoch seal (balance snapshot) is paced because
+ * clients are still booking.
  */
 const SEAL_MS_MAX = 5_000 + PACED_MS_MAX;
 const SEAL_UNIT_MS_MAX = 200;
 
 /**
- * Runs a cluster on this machine, with a process for each server, which is started again when it
- * dies unasked. No server outlives this process, even if that is killed.
+ * Runs a cluster on this machine, with one supervised process per server, which is restarted if it
+ * dies unexpectedly. No server outlives this process, even if this process is killed.
  */
 export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   readonly units: number;
   #servers: readonly LocalServer[] = [];
-  /** This server has the highest id, though it may be gone. */
+  /** Plan of the server with the highest id so far, which may since have been removed. */
   #newest: ServerPlan;
   readonly #serverOptions: ConstructorParameters<typeof LocalServer>[1];
   readonly #certs: string;
   readonly #administrator: string | undefined;
   readonly #log: LogLine;
   readonly #onWait: (text: string) => void;
-  /** Null if the servers keep no audit log. */
+  /**
+   * Maintains the auditors' key policy and forces checkpoints. Null if the servers keep no audit
+   * log.
+   */
   readonly #audit: ClusterAudit | null;
   #phase: 'new' | 'starting' | 'running' | 'stopped' = 'new';
   #stopped: Promise<void> | null = null;
 
   /**
-   * Prepares folders and configurations, and starts nothing. Throws `bad_config`,
-   * `data_folder_foreign`, `folder_in_use` or `port_in_use`, and has changed
-   * nothing then.
+   * Prepares the folders and configurations, without starting any server. Throws, before changing
+   * anything, `bad_config`, `data_folder_foreign`, `folder_in_use` or `port_in_use`.
    */
   static async create(options: LocalClusterOptions): Promise<LocalCluster> {
     assertNotRestoring(options.dataDir);
@@ -117,7 +129,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     const server = new LocalServer(plan, this.#serverOptions);
     server.on('exit', (exit) => this.emit('exit', exit));
     server.on('restarted', (restarted) => this.emit('restarted', restarted));
-    // Auditors must know the keys of a server that can start for the first time.
+    // A server may become ready for the first time only now, and auditors need its keys.
     server.on('ready', () => {
       if (this.#phase === 'running') void this.#audit?.writePolicy([server.address]);
     });
@@ -140,7 +152,10 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     return this.#servers;
   }
 
-  /** Starts a server in each of these new zones. They get ready once they are added as members. */
+  /**
+   * Starts a new server in each of `zones`. The servers become ready once they are added as
+   * members.
+   */
   async startJoiners(zones: readonly NewZone[]): Promise<LocalServer[]> {
     const plans = await planJoiners(this.#newest, zones);
     this.#mustBe('running');
@@ -153,7 +168,10 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     });
   }
 
-  /** Switches a server off that is a member no more, and forgets it. Its folder stays. */
+  /**
+   * Stops a server that has been removed from the membership, and drops it from `servers`. Its
+   * folder is kept.
+   */
   async switchOff(id: number): Promise<void> {
     const server = this.server(id);
     server.restarts = 'never';
@@ -161,7 +179,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     this.#servers = this.#servers.filter((other) => other !== server);
   }
 
-  /** Lists the host:port of every server for users. */
+  /** The client address (host:port) of every server. */
   get addresses(): string[] {
     return this.servers.map(({ address }) => address);
   }
@@ -173,10 +191,10 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   }
 
   /**
-   * Comes back when all servers are ready, however long that takes: a slow machine is no failure.
-   * Throws `port_in_use`, or `start_failed` with the last words of a server that has ended by
-   * itself. With `majoritySuffices` a few that can't start are told to the log and tried again
-   * while the others serve, so that somebody can see to them.
+   * Starts all servers and resolves when they are ready. There is no timeout, because a slow
+   * machine is not a failure. Throws `port_in_use`, or `start_failed` with the log tail of a server
+   * that exited by itself. With `majoritySuffices`, a minority that fails to start is logged and
+   * retried while the others serve.
    */
   async start({ majoritySuffices = false } = {}): Promise<void> {
     if (this.#phase !== 'new') throw new Error('a cluster is started once');
@@ -201,13 +219,16 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
       clearInterval(telling);
     }
     this.#phase = 'running';
-    // A server may have died between its own readiness and the last one's.
+    // A server may have died after it became ready, while the others were still starting.
     for (const server of this.servers) server.restarts = 'after any end';
     if (this.#administrator !== undefined) await this.#becomeAuditor(this.#administrator);
     await this.#audit?.start();
   }
 
-  /** Only an auditor may have the audit log sealed once rights are in force. */
+  /**
+   * Grants the auditor role to this supervising process, which needs it to force audit checkpoints
+   * once access rights are enforced.
+   */
   async #becomeAuditor(administrator: string): Promise<void> {
     const tls = tlsFilesIn(this.#certs, administrator);
     const client = new EvenkeelClient({ addresses: this.addresses, tls });
@@ -222,7 +243,8 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     const name = `cert:${SUPERVISOR}`;
     try {
       await client.grant({ name, role: 'auditor' });
-      // A server that lags would refuse to tell its key. It catches up before it lists the grants.
+      // A lagging server would refuse to return its key. Listing the grants makes it catch up
+      // first.
       await Promise.allSettled(ofServers.map((one) => one.grants()));
     } catch (error) {
       this.#log('warn', `${name} could not be made an auditor`, { error: String(error) });
@@ -251,14 +273,14 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   }
 
   /**
-   * Sends a signal to a server's process. A server whose process ends by it is started again,
-   * unless `hold` is set.
+   * Sends a signal to a server's process. If that ends the process, the server is restarted, unless
+   * `hold` is set.
    */
   kill(id: number, signal: NodeJS.Signals = 'SIGKILL', { hold = false } = {}): void {
     this.server(id).kill(signal, hold);
   }
 
-  /** Gives a server a new process and comes back when that is ready, which takes a quorum. */
+  /** Restarts a server's process, and resolves when the server is ready, which needs a quorum. */
   async restart(id: number): Promise<void> {
     const server = this.server(id);
     this.#mustBe('running');
@@ -269,8 +291,8 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   }
 
   /**
-   * Ends all processes by SIGTERM, or SIGKILL if they take too long. A running cluster seals its
-   * audit log before, so that all it has answered is in a signed checkpoint.
+   * Stops all servers with SIGTERM, then SIGKILL if they take too long. A running cluster first
+   * seals its audit log, so that a signed checkpoint covers all acknowledged writes.
    */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
@@ -294,24 +316,25 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   }
 
   /**
-   * Comes back once every server that runs has signed checkpoints of all that was answered. Throws
-   * if that takes longer. Does nothing without an audit log or a majority.
+   * Resolves once every running server has signed audit checkpoints that cover all acknowledged
+   * writes. Throws after `withinMs`. Does nothing without an audit log or a running majority.
    */
   async seal(withinMs: number): Promise<void> {
     if (this.#answering.length * 2 > this.servers.length) await this.#audit?.seal(withinMs);
   }
 
   /**
-   * Sets the emulated network of every server. Comes back when those that are ready have it; the
-   * others get it as soon as they listen.
+   * Sets the network emulation rules of every server. Resolves when the ready servers have them.
+   * The rest get them as soon as they listen.
    */
   async setLinks(rules: readonly LinkRule[]): Promise<void> {
     await Promise.all(this.servers.map((server) => server.setLinks(rules)));
   }
 
   /**
-   * Sets these links on top of those that the configuration has. An empty list restores the
-   * configuration's. A promoted server knows the others no more, so it is cut off from all or none.
+   * Sets the network emulation to the configured rules plus `rules`, so an empty list restores the
+   * configured ones. A promoted server (`successor`) doesn't know the other servers, so it is cut
+   * off either from all of them or from none.
    */
   async addLinks(rules: readonly LinkRule[], successor: LocalServer | null = null): Promise<void> {
     const all = [...(this.servers[0]?.plan.config.links ?? []), ...rules];
@@ -323,7 +346,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     await Promise.all(this.servers.map((server) => server.setLinks(linksOf(server))));
   }
 
-  /** Gives what every link has done, as counted by the senders that answer. */
+  /** Returns the message counters of every link whose sender is responsive. */
   async linkCounts(): Promise<LinkCount[]> {
     const asked = this.#answering.map(async (server) => {
       const { id, pid } = server;
@@ -344,7 +367,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     return (await Promise.all(asked)).flat();
   }
 
-  /** Asks every server that is ready how it stands, in the order of `servers`. */
+  /** Returns the control status of every responsive server, in the order of `servers`. */
   async statuses(): Promise<ControlStatus[]> {
     const statuses = await Promise.all(this.#answering.map((server) => server.status()));
     return statuses.filter((status) => status !== null);

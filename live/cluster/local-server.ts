@@ -12,38 +12,43 @@ import { control } from './control-client.ts';
 import { type ChildExit, describeExit, SupervisedChild } from './supervised-child.ts';
 
 export type LocalServerState =
-  /** The server has no process, and none is coming by itself. */
+  /** The server has no process, and no restart is scheduled. */
   | 'down'
-  /** The server's process has ended; the next one comes within a second. */
+  /** The server's process has ended, and a new one starts within a second. */
   | 'restarting'
-  /** The server's process runs and isn't ready yet. */
+  /** The server's process is running but not yet ready. */
   | 'starting'
   | 'ready'
-  /** The server's process was told to end. */
+  /** The server's process has been signalled to end. */
   | 'stopping';
 
-/** After these ends of its process a server gets another one by itself. */
+/**
+ * Restart policy of a local server: after which kinds of exit it automatically gets a new process.
+ */
 export type Restarts = 'after any end' | 'after a kill' | 'never';
 
 interface LocalServerOptions {
-  /** This command runs a server once it is given its flags. */
+  /** Command line that runs a server, without its flags. */
   readonly command: readonly string[];
   readonly drill: boolean;
-  /** SIGKILL follows SIGTERM after this time. */
+  /** Grace period between SIGTERM and SIGKILL. */
   readonly stopMsMax: number;
   readonly log: LogLine;
 }
 
 export interface LocalServerEvents {
-  /** A server's process has ended; `asked` if by kill, restart or stop. */
+  /**
+   * Emitted when a server's process has ended. `asked` is true if a call to kill, restart or stop
+   * caused it.
+   */
   exit: [{ readonly id: number; readonly asked: boolean } & ChildExit];
-  /** A server whose process had ended has a new one, which isn't ready yet. */
+  /** Emitted when a server whose process had ended gets a new one, before it is ready. */
   restarted: [{ readonly id: number; readonly pid: number }];
   started: [pid: number];
   ready: [];
 }
 
-/** A process gets these signals for what it did itself. */
+/** Signals that mean a process has crashed by itself, rather than being killed from outside. */
 const CRASHES: ReadonlySet<string> = new Set([
   'SIGABRT',
   'SIGBUS',
@@ -54,39 +59,42 @@ const CRASHES: ReadonlySet<string> = new Set([
   'SIGTRAP',
 ]);
 /**
- * A server that was killed so often in a row before it was ready, as for want of memory, won't ever
- * be.
+ * Number of consecutive kills before readiness (for example by the OOM killer) after which a
+ * server's startup counts as failed.
  */
 const KILLS_MAX = 5;
 /**
- * The pause between two processes doubles from the one to the other while the server isn't ready in
- * between.
+ * Shortest delay before a server is restarted. It doubles, up to `RESTART_MS_MAX`, with each exit
+ * before readiness (exponential backoff).
  */
 const RESTART_MS_MIN = 200;
 const RESTART_MS_MAX = 1_000;
 const POLL_MS = 20;
-/** The end of a process is known here this long after it has stopped to answer. */
+/** Maximum delay between a process ceasing to answer and its exit being observed. */
 const EXIT_MS_MAX = 200;
 
-/** Keeps a process running for one server of a local cluster. */
+/** Supervises the process of one server of a local cluster: starts, signals and restarts it. */
 export class LocalServer extends EventEmitter<LocalServerEvents> {
   readonly plan: ServerPlan;
-  /** The server has exited because its cluster has a successor, and is not started by itself again. */
+  /**
+   * Whether the server exited because a disaster promotion has replaced its cluster. It is then not
+   * restarted automatically.
+   */
   isSuperseded = false;
   readonly #options: LocalServerOptions;
   #restarts: Restarts = 'never';
   #child: SupervisedChild | null = null;
   #state: LocalServerState = 'down';
-  /** True if the end of the present process was asked for. */
+  /** Whether the current process was deliberately signalled to end. */
   #isAsked = false;
-  /** True if no process is to follow the present one by itself. */
+  /** Whether automatic restart is suppressed when the current process ends. */
   #isHeld = false;
-  /** True from SIGSTOP to SIGCONT. */
+  /** Whether the process is suspended: true from SIGSTOP to SIGCONT. */
   #isPaused = false;
   #restartTimer: NodeJS.Timeout | null = null;
-  /** Counts ends in a row before readiness, which make the pauses longer. */
+  /** Consecutive failures to become ready. Drives the restart backoff. */
   #failures = 0;
-  /** Null while the emulated network is the configuration's. */
+  /** Network emulation rules set at run time. Null while those of the configuration apply. */
   #links: readonly LinkRule[] | null = null;
 
   constructor(plan: ServerPlan, options: LocalServerOptions) {
@@ -103,17 +111,17 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     return this.plan.zone;
   }
 
-  /** Null while the server has no process. */
+  /** The process id, or null while the server has no process. */
   get pid(): number | null {
     return this.#child?.pid ?? null;
   }
 
-  /** Users reach the server at this host:port. */
+  /** The server's address (host:port) for clients. */
   get address(): string {
     return this.plan.address;
   }
 
-  /** The registry is to list the server in this way. */
+  /** The server's entry in the list of cluster members: id, zone and addresses. */
   get member(): ServerPlan['config']['servers'][number] {
     return this.plan.config.servers.find(({ id }) => id === this.id)!;
   }
@@ -126,18 +134,24 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     return this.plan.folder;
   }
 
-  /** True if the server's control socket must answer, should it have one. */
+  /**
+   * Whether the server is ready and not paused, so that its control socket, if it has one, should
+   * answer.
+   */
   get isAnswering(): boolean {
     return this.#state === 'ready' && !this.#isPaused;
   }
 
-  /** Says in words what keeps the server from being ready. */
+  /** A human-readable reason why the server is not yet ready. */
   get waitsFor(): string {
     if (this.#child === null) return 'has no process';
     return this.#child.waitsFor ?? 'loads its program';
   }
 
-  /** Starts a server that has no process at this moment, if it is to come back after any end. */
+  /**
+   * Sets the restart policy. With 'after any end', a server that currently has no process is
+   * restarted.
+   */
   set restarts(restarts: Restarts) {
     this.#restarts = restarts;
     if (restarts === 'after any end' && this.#child === null) this.#restartSoon();
@@ -147,7 +161,10 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     return join(this.plan.folder, 'server.log');
   }
 
-  /** Puts the emulated network into the configuration, whose other settings a promotion may have changed. */
+  /**
+   * Writes the current network emulation rules into the configuration file. The file is reread
+   * first, because a disaster promotion may have changed its other settings.
+   */
   writeLinks(): void {
     if (this.#links === null) return;
     const { folder } = this.plan;
@@ -155,7 +172,10 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     writeConfig(folder, { ...config, links: [...this.#links] });
   }
 
-  /** Starts a process. Throws if there can be none, as without the server's folder. */
+  /**
+   * Starts a process for the server. Throws if that is impossible, for example because its folder
+   * is missing.
+   */
   start(): void {
     const { folder } = this.plan;
     const { command, drill, log } = this.#options;
@@ -175,14 +195,14 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
         if (this.#state === 'starting') this.#state = 'ready';
         this.emit('ready');
       },
-      () => {}, // Its exit tells.
+      () => {}, // The exit handler reports it.
     );
     void child.exited.then((exit) => this.#exited(exit));
   }
 
   /**
-   * Comes back when the server is ready. A process that is killed meanwhile is followed by another
-   * one; the end of one that ends by itself is thrown.
+   * Resolves when the server is ready. If its process is killed meanwhile, waits for the
+   * replacement. Throws if the process exits by itself.
    */
   async ready(): Promise<void> {
     for (;;) {
@@ -203,8 +223,8 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
   }
 
   /**
-   * Sends a signal to the server's process. If that ends it another one is started, unless `hold`
-   * is set.
+   * Sends a signal to the server's process. If that ends the process, it is restarted, unless
+   * `hold` is set.
    */
   kill(signal: NodeJS.Signals, hold: boolean): void {
     if (this.#child === null) throw new Error(`server ${this.id} has no process`);
@@ -220,7 +240,10 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     void this.#sendLinksSoon();
   }
 
-  /** Ends the server's process if there is one, by SIGKILL if SIGTERM takes too long. */
+  /**
+   * Stops the server's process, if any, without restarting it: SIGTERM, then SIGKILL after the
+   * grace period.
+   */
   async end(): Promise<void> {
     this.#isHeld = true;
     if (this.#restartTimer !== null) clearTimeout(this.#restartTimer);
@@ -233,7 +256,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     this.#isAsked = true;
     this.#state = 'stopping';
     child.kill('SIGTERM');
-    child.kill('SIGCONT'); // A stopped process would not hear SIGTERM.
+    child.kill('SIGCONT'); // A suspended process would not handle SIGTERM.
     const timer = setTimeout(() => {
       this.#options.log('warn', 'server does not stop: killed', { server: this.id });
       child.kill('SIGKILL');
@@ -242,14 +265,14 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     clearTimeout(timer);
   }
 
-  /** Starts a process if there is none, and tries again later if there can be none now. */
+  /** Starts a process if the server has none. If that fails, schedules another attempt. */
   restart(): void {
     this.#restartTimer = null;
     if (this.#child !== null) return;
     try {
       this.start();
     } catch (error) {
-      // The server's folder may be damaged, which must not end the other servers.
+      // The server's folder may be unusable, which must not bring down the other servers.
       this.#options.log('error', 'server not started', { server: this.id, error: String(error) });
       this.#failures += 1;
       this.#restartSoon();
@@ -259,7 +282,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
   }
 
   /**
-   * Sets the emulated network of this server: at once if the server is ready, else as soon as it
+   * Sets this server's network emulation rules: at once if it is ready, otherwise as soon as it
    * listens.
    */
   async setLinks(rules: readonly LinkRule[]): Promise<void> {
@@ -268,7 +291,10 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     if (this.isAnswering) await this.#whileItRuns(() => this.#sendLinks(rules));
   }
 
-  /** Asks the server how it stands. Null if its process ends meanwhile. */
+  /**
+   * Fetches the server's status from its control socket. Returns null if its process ends
+   * meanwhile.
+   */
   status(): Promise<ControlStatus | null> {
     return this.#whileItRuns(
       async () => (await control(this.plan.controlPort, { command: 'status' })) as ControlStatus,
@@ -289,7 +315,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     if (comesBack && !this.#isHeld) this.#restartSoon();
   }
 
-  /** True if somebody else has ended the process, so that the next one may do better. */
+  /** Whether the process was killed from outside, and the restart policy allows another attempt. */
   #wasKilled({ signal }: ChildExit): boolean {
     if (signal === null || this.#restarts === 'never') return false;
     if (this.#restarts === 'after any end') return true;
@@ -308,8 +334,8 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
   }
 
   /**
-   * Sends the links to a process that may not listen yet, again and again, as they are at each
-   * time.
+   * Sends the latest network emulation rules to a process that may not be listening yet, retrying
+   * until it has them.
    */
   async #sendLinksSoon(): Promise<void> {
     const child = this.#child;
@@ -324,7 +350,10 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     }
   }
 
-  /** Gives null if the process that is asked ends meanwhile. */
+  /**
+   * Runs a control request. Returns null instead of throwing if it fails because the process has
+   * ended or been paused.
+   */
   async #whileItRuns<T>(ask: () => Promise<T>): Promise<T | null> {
     const child = this.#child;
     try {

@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readFileSync, writeSync } from 'node:fs';
 
-/** An error quotes so many lines of the log's end. */
+/** Number of lines from the end of the log file that an error message quotes. */
 const TAIL_LINES = 12;
 
 /**
- * Kills process $1 once our own process has ended, however it did, for the pipe on stdin closes
- * then. A server stops by itself when its stdin closes; one that hangs or was stopped by SIGSTOP
- * can't, and is killed after 5 s.
+ * Watchdog shell script that kills process $1 after this process has ended in any way, which closes
+ * the script's stdin. A server normally stops by itself when its own stdin closes. One that hangs
+ * or is suspended by SIGSTOP can't, and is killed after 5 s.
  */
 const GUARD = `trap "" INT; read _; i=0
 while kill -0 "$1" 2>/dev/null; do
@@ -20,13 +20,13 @@ export interface ChildExit {
 }
 
 /**
- * Runs a child process that tells by lines of JSON on stdout what it waits for, as `"waitsFor"`,
- * and that it is ready, as `"ready": true`. The child ends when this process does, for its stdin
- * closes. All else that it says goes to the log file.
+ * A child process that reports its startup as JSON lines on stdout: `"waitsFor"` while it waits,
+ * then `"ready": true`. All other output goes to the log file. The child exits with this process,
+ * because its stdin closes.
  */
 export class SupervisedChild {
   readonly pid: number;
-  /** Rejects if the child ends before it is ready. */
+  /** Resolves when the child reports that it is ready. Rejects if it exits first. */
   readonly ready: Promise<void>;
   readonly exited: Promise<ChildExit>;
   readonly #child: ChildProcess;
@@ -42,9 +42,9 @@ export class SupervisedChild {
     const ready = Promise.withResolvers<void>();
     this.exited = exit.promise;
     this.ready = ready.promise;
-    // Whoever doesn't wait for readiness still hears of the exit.
+    // Avoid an unhandled rejection: a caller that doesn't await readiness still sees `exited`.
     this.ready.catch(() => {});
-    // A pipe to a process that has ended is no news.
+    // Ignore a broken pipe to a process that has ended.
     child.stdin?.on('error', () => {});
     if (child.pid === undefined) {
       child.on('error', (error) => {
@@ -53,15 +53,15 @@ export class SupervisedChild {
         exit.resolve({ code: null, signal: null });
       });
       this.pid = 0;
-      return; // A guard for pid 0 would kill the whole process group.
+      return; // A watchdog for pid 0 would kill the whole process group.
     }
     this.pid = child.pid;
     const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', String(child.pid)], {
       stdio: ['pipe', 'ignore', 'ignore'],
     });
-    guard.on('error', () => {}); // Without a shell a hung server outlives a killed parent.
+    guard.on('error', () => {}); // Without a shell, a hung server outlives a killed parent.
     guard.stdin?.on('error', () => {});
-    child.on('error', () => {}); // A signal may come too late.
+    child.on('error', () => {}); // A signal may be sent after the child has exited.
     readLines(child, (line) => {
       const { ready: isReady, waitsFor } = reportIn(line);
       if (isReady === true) ready.resolve();
@@ -81,12 +81,12 @@ export class SupervisedChild {
     });
   }
 
-  /** Says in the child's own words what keeps it from being ready; null before its first word. */
+  /** The child's latest report of why it is not ready. Null before its first report. */
   get waitsFor(): string | null {
     return this.#waitsFor;
   }
 
-  /** Sends a signal. False if the child has ended already. */
+  /** Sends a signal to the child. Returns false if it has already exited. */
   kill(signal: NodeJS.Signals): boolean {
     return (
       this.#child.exitCode === null && this.#child.signalCode === null && this.#child.kill(signal)
@@ -99,8 +99,9 @@ export function describeExit({ code, signal }: ChildExit): string {
 }
 
 /**
- * Keeps the settings of this process from the child, whose configuration is in its file. The limit
- * for stalls passes, because it depends on the machine and not on the cluster.
+ * Returns the environment for a child server: this process's, without the `EVENKEEL_` variables,
+ * which would override the child's configuration file. The stall limit is passed on, because it
+ * depends on the machine and not on the cluster.
  */
 export function ownEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
@@ -137,8 +138,8 @@ function reportIn(line: string): Report {
 }
 
 /**
- * Reads the end of the log from `start` on: what earlier processes have written says nothing of
- * this one.
+ * Returns the last lines of a log file, ignoring what earlier processes wrote before byte offset
+ * `start`.
  */
 export function logTail(logFile: string, start: number): string {
   return readFileSync(logFile)

@@ -3,7 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Reads process ids until its parent has gone, gives each 10 s to end, and removes the folder `$1`. */
+/**
+ * Shell script that reads process ids from stdin until its parent exits, waits up to 10 s for each
+ * process to end, and then removes the folder `$1`.
+ */
 const JANITOR = `pids=$(cat)
 for pid in $pids; do
   tries=100
@@ -11,7 +14,10 @@ for pid in $pids; do
 done
 rm -rf -- "$1"`;
 
-/** A folder that goes with this process, even if that is killed, as test runners do. */
+/**
+ * A temporary folder that is removed when this process ends, even if it is killed, for example by a
+ * test runner.
+ */
 export class TemporaryFolder {
   readonly path = mkdtempSync(join(tmpdir(), 'evenkeel-up-'));
   readonly #janitor = spawn('sh', ['-c', JANITOR, 'evenkeel-janitor', this.path], {
@@ -20,11 +26,14 @@ export class TemporaryFolder {
   });
 
   constructor() {
-    // Without a janitor, `remove` still works.
+    // If the cleanup script can't start, `remove` still works.
     this.#janitor.on('error', () => {}).stdin.on('error', () => {});
   }
 
-  /** This process writes into the folder, and must have ended before it is removed. */
+  /**
+   * Registers a process that writes into the folder, so that the automatic cleanup waits for it to
+   * end.
+   */
   usedBy(pid: number): void {
     this.#janitor.stdin.write(`${pid}\n`);
   }

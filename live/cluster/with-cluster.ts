@@ -1,12 +1,13 @@
 import { LocalCluster, type LocalClusterOptions } from './local-cluster.ts';
 
 export interface WithClusterOptions extends LocalClusterOptions {
-  /** The user aborts this signal, whose reason is thrown once all servers are stopped. */
+  /** Cancels the work. The abort reason is thrown once all servers have stopped. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Gives `work` a cluster that it has yet to start, and stops that cluster however the work ends.
+ * Creates a local cluster, passes it to `work`, which must start it, and stops it however `work`
+ * ends.
  */
 export async function withCluster<T>(
   options: WithClusterOptions,

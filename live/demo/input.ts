@@ -3,19 +3,29 @@ import { parseBook, readBook } from '../../tools/migrate/book/csv.ts';
 import { generateBook } from '../../tools/migrate/generate/generate.ts';
 import { compareBalances, expectedBalances } from '../../tools/migrate/replay/balances.ts';
 
-/** A run without --input books so many generated rows, which takes 40 s at 2,000 rows/s. */
+/**
+ * Number of rows that the demo generates without `--input`. Booking them takes 40 s at 2,000
+ * rows/s.
+ */
 const GENERATED_ROWS = 80_000;
 const GENERATED_SEED = 1;
 
 export interface Expectation {
-  /** How many balances are as recorded by plain addition of the book itself. */
+  /**
+   * Number of rows whose recorded balance equals the running sum of their account's amounts in the
+   * input file.
+   */
   readonly balancesExact: number;
+  /** Largest difference between a row's recorded balance and the running sum, in minor units. */
   readonly balanceOffMax: number;
 }
 
 export interface DemoInput {
   readonly book: Book;
-  /** What a correct ledger must show, by plain addition over the file. */
+  /**
+   * The balance statistics that a correct ledger must produce, computed by adding up the file's
+   * amounts.
+   */
   readonly expected: Expectation;
 }
 

@@ -26,20 +26,30 @@ export interface DemoOptions {
   readonly signal: AbortSignal;
 }
 
-/** What a demo has shown; the `--json` line holds exactly this. */
+/** Results of the demo, exactly as `--json` prints them. */
 export interface DemoReport {
   readonly rows: number;
-  /** How many rows left the balance that the bank had recorded. */
+  /**
+   * Number of rows after which the ledger's balance equalled the one recorded in the input file.
+   */
   readonly balances_exact: number;
-  /** The largest difference to a recorded balance, in minor units. */
+  /**
+   * Largest difference between a ledger balance and the one recorded in the input file, in minor
+   * units.
+   */
   readonly balance_off_max: number;
   readonly acknowledged: number;
-  /** How many acknowledged transfers a zone's books don't hold. */
+  /**
+   * Number of acknowledged transfers that are missing from a zone's SQLite books, in the worst
+   * zone.
+   */
   readonly acknowledged_lost: number;
-  /** How many transfers stand more than once in a zone's books. */
+  /**
+   * Number of transfers that are booked more than once in a zone's SQLite books, in the worst zone.
+   */
   readonly duplicates: number;
   readonly zones_equal: boolean;
-  /** The rate is null where the window is shorter than 5 s. */
+  /** Throughput before, during and after the zone's outage. Null for a period shorter than 5 s. */
   readonly transfers_per_second: {
     readonly before: number | null;
     readonly during: number | null;
@@ -55,10 +65,14 @@ export interface DemoOutcome {
 }
 
 const UNITS = 4;
-/** The far zone leads nothing and is never killed, so its console opens at any moment of the run. */
+/**
+ * Id of the server whose web console the demo links to. It is in the remote zone, which leads
+ * nothing and is never killed, so the console is always available.
+ */
 const CONSOLE_SERVER = 3;
 /**
- * The zone is killed when this share of the rows is answered, and started again at the next one.
+ * Fraction of the rows that has been answered when a zone is killed. The zone is restarted at
+ * `RESTART_AT`.
  */
 const KILL_AT = 0.4;
 const RESTART_AT = 0.7;
@@ -66,8 +80,8 @@ const RESTART_AT = 0.7;
 const clock: Clock = { nowMs: () => performance.now(), sleep: (ms) => sleep(ms) };
 
 /**
- * Books a bank's rows over three zones, kills a zone and brings it back, and compares what is left
- * with what was answered.
+ * Runs the demo: books a bank's transaction file on three local zones, kills and restarts one zone
+ * meanwhile, and compares the stored books with what was acknowledged.
  */
 export function runDemo(options: DemoOptions): Promise<DemoOutcome> {
   const { rows, dataDir, command, progress, signal } = options;
@@ -125,7 +139,7 @@ async function replayThroughLoss(
   };
   const then = (next: () => Promise<void>): void => {
     loss.work = loss.work.then(next);
-    loss.work.catch(() => {}); // The end of the replay awaits it.
+    loss.work.catch(() => {}); // Awaited, and so rethrown, at the end of the replay.
   };
 
   progress.step(`booking ${rows.length} rows`);

@@ -6,8 +6,8 @@ import { NONE, type Requests } from '../../sim/load/requests.ts';
 export const SAME_ANSWER = 'same answer to the same id';
 
 /**
- * Checks that what was asked for once more got the first answer again: what was booked then, or
- * that it never was.
+ * Checks idempotency: every request that repeated an earlier one got the same outcome and, if
+ * booked, the same timestamp.
  */
 export function sameAnswers(requests: Requests): CheckResult {
   const { count, again, outcome, timestampLo, timestampHi } = requests;
@@ -16,7 +16,7 @@ export function sameAnswers(requests: Requests): CheckResult {
   for (let row = 0; row < count; row += 1) {
     const first = again[row]!;
     if (first === NONE || !isAnswered(outcome[row]!) || !isAnswered(outcome[first]!)) continue;
-    // A promotion may have lost what its former cluster answered.
+    // A disaster promotion may have lost what the predecessor cluster acknowledged.
     if ([first, row].some((one) => requests.succession?.countsWhole(one) === false)) continue;
     made += 1;
     const isSame =
@@ -28,6 +28,7 @@ export function sameAnswers(requests: Requests): CheckResult {
   return resultOf(SAME_ANSWER, made, wrong);
 }
 
+/** Whether a request's `Outcome` is definite: it succeeded or was refused. */
 export function isAnswered(outcome: number): boolean {
   return outcome === Outcome.ok || outcome === Outcome.refused;
 }

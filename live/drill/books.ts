@@ -3,10 +3,13 @@ import type { CheckedBooks, CheckResult } from '../../sim/check/index.ts';
 import { unitsUpTo } from '../../sim/plan/cluster.ts';
 import { type Books, booksFilesOf, verifyFiles } from '../checks/books-files.ts';
 
-/** The name of the check that works all books out from their rows. */
+/** Name, in drill reports, of the check that recomputes all SQLite books from their rows. */
 export const VERIFIED = 'books true to their own rows';
 
-/** Reads the books of every server from their files, as anyone can, for the simulator's checks. */
+/**
+ * Opens the SQLite books of every real server, and presents them in the form that the simulator's
+ * safety checks expect.
+ */
 export class LiveBooks {
   readonly world: CheckedBooks['world'];
   readonly #readers: readonly BooksReader[];
@@ -38,7 +41,10 @@ export class LiveBooks {
     this.world = { topology: { units }, hosts };
   }
 
-  /** True if all copies stood at the same entry when they were opened, and still do. */
+  /**
+   * Whether all replicas of each unit were at the same log index when their files were opened, and
+   * still are.
+   */
   get isQuiet(): boolean {
     const all = this.world.hosts.flatMap(({ server }) => server!.units);
     const indexes = new Map(all.map(({ unit, machine }) => [unit, machine.index]));
@@ -53,7 +59,10 @@ export class LiveBooks {
   }
 }
 
-/** Works all books of the stopped cluster out from their rows. */
+/**
+ * Runs the check that recomputes the stopped cluster's SQLite books from their rows, and returns
+ * its findings.
+ */
 export function verified(cluster: Books): CheckResult {
   const findings = verifyFiles(cluster).map((text) => ({ check: VERIFIED, text }));
   const { servers, units, holds } = cluster;

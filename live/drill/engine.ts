@@ -24,15 +24,18 @@ import { watchView } from './standing.ts';
 
 export const NO_SERVER_BREAKS = 'no server breaks';
 
-/** The part of a plan that describes the cluster, the accounts and the clients. */
+/** The part of a drill plan that describes the cluster, the accounts and the clients. */
 export interface Setup extends LoadSetup, Stage {
-  /** Settings of the clients that ask the servers for their state. */
+  /** Options, such as timeouts, of the clients that poll the servers' state. */
   readonly viewing?: Omit<ClientOptions, 'addresses'>;
 }
 
 export type EngineOptions = Pick<WithClusterOptions, 'dataDir' | 'command' | 'signal' | 'onWait'>;
 
-/** Starts real servers for `work`, and stops them however it ends. */
+/**
+ * Starts a local cluster of real servers, runs `work` with a drill engine for it, and stops the
+ * servers however `work` ends.
+ */
 export function withEngine<T>(
   setup: Setup,
   options: EngineOptions,
@@ -60,12 +63,12 @@ export function withEngine<T>(
 }
 
 /**
- * Holds the load, the faults and the findings of a run on real processes. `drill live` plays one
- * timed plan on it, `bench failover` one round after another.
+ * Holds the load generator, the fault injector and the findings of a drill on real processes.
+ * `drill live` runs one timed plan on it, and `bench failover` runs a series of rounds.
  */
 export class Engine {
   readonly setup: Setup;
-  /** The units lie so while all is well. */
+  /** The placement of units and leaders that is expected when no fault is active. */
   readonly resting: Topology;
   readonly cluster: LocalCluster;
   readonly views: Views;
@@ -86,7 +89,8 @@ export class Engine {
     this.setup = setup;
     this.cluster = cluster;
     this.views = new Views(cluster, setup.viewing, (view, pid) => {
-      // A successor's terms and commits are its own.
+      // A promoted server's terms and commit indexes belong to a new cluster, and can't be
+      // compared.
       if (view.serverId !== this.promotion.successor?.id) watchView(this.#watch, view, pid);
     });
     this.load = new LiveLoad(cluster, setup, client, nowMs);
@@ -100,7 +104,8 @@ export class Engine {
         this.load.succeeded(promised);
         return this.faults.setLinks();
       },
-      // Emulated links part only servers, so the far client may have gone over to the first city.
+      // Emulated partitions separate only servers, so the remote city's client may have failed over
+      // to the first city.
       onServing: ({ id }) => this.load.restartClients([id]),
     });
     this.faults = new LiveFaults({
@@ -124,19 +129,25 @@ export class Engine {
     });
   }
 
-  /** After a promotion, the successor is the only server of the cluster. */
+  /**
+   * The servers that currently form the cluster: all, or only the promoted server after a disaster
+   * promotion.
+   */
   get members(): readonly LocalServer[] {
     const { successor } = this.promotion;
     return successor === null ? this.cluster.servers : [successor];
   }
 
-  /** Counts the servers of a former cluster that have not stopped for good. */
+  /**
+   * Number of servers of the predecessor cluster that have not yet stopped permanently after a
+   * disaster promotion.
+   */
   get unfenced(): number {
     const { members } = this;
     return this.cluster.servers.filter((one) => !members.includes(one) && !one.isSuperseded).length;
   }
 
-  /** Requests and faults are timed by this clock. */
+  /** Returns the time since the last `resetClock`. Requests and faults are timed by this clock. */
   nowMs(): number {
     return performance.now() - this.#startMs;
   }
@@ -145,12 +156,19 @@ export class Engine {
     this.#startMs = performance.now();
   }
 
-  /** Checks what the servers have said of themselves so far. */
+  /**
+   * Checks the states that servers have reported so far: at most one leader per term, and no term
+   * or commit index that goes backwards.
+   */
   checkSeen(): void {
     for (const checker of [oneLeader, noGoingBack])
       this.made(checker.name, checker.check({ watch: this.#watch }));
   }
 
+  /**
+   * Records the result of the check `name`: its findings, and the number of comparisons that it
+   * made.
+   */
   made(name: string, { findings, made }: CheckResult): void {
     this.findings.push(...findings);
     this.checksMade[name] = made;

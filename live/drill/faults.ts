@@ -16,25 +16,33 @@ import { Processes } from './processes.ts';
 import type { LivePromotion } from './promotion.ts';
 import { standingOf } from './standing.ts';
 
-/** Steps so near each other are one, as when lines go just before the power. */
+/**
+ * Fault starts and ends within this interval are applied together, as when the network fails just
+ * before the power.
+ */
 const TOGETHER_MS = 5;
 /**
- * Who leads and what the links have counted is asked so long before a step, so that the step comes
- * in its time.
+ * Lead time with which leaders and link counters are polled before a fault starts or ends, so that
+ * the polling doesn't delay it.
  */
 const LOOK_MS = 50;
 const COUNT_MS = 500;
-/** A drained zone must have given its leaders away by then. */
+/** Timeout for a drained zone to hand over all its leaderships. */
 const DRAIN_MS_MAX = 30_000;
 
 interface Begun extends ActiveFault {
-  /** When the fault began. A process gets its signal after the links were set. */
+  /**
+   * When the fault began, on the drill's clock. For a process fault it is the time of the signal,
+   * which is sent after the links are set.
+   */
   atMs: number;
   readonly unitsHit: readonly number[];
   readonly countsBefore: readonly LinkCount[];
   readonly drainsBefore: number;
   endedMs: number | null;
-  /** How often the fault did what it was meant to do. */
+  /**
+   * Number of times that the fault had an effect, such as a process killed or a message dropped.
+   */
   met: number;
 }
 
@@ -50,17 +58,17 @@ export interface LiveFaultsOptions {
   readonly views: Views;
   readonly operator: Operator;
   readonly promotion: LivePromotion;
-  /** The time since the start of the load. */
+  /** Returns the time since the load started. */
   nowMs(): number;
   onFailure(text: string): void;
-  /** Starts the clients anew whose nearest server is among these. */
+  /** Restarts the clients whose nearest server is among `servers`. */
   restartClients(servers: readonly number[]): void;
 }
 
 /**
- * Makes a plan's faults happen to real processes and to the emulated links between them. As in the
- * simulator (sim/plan/apply/apply.ts) what holds at a place is derived anew from all faults that
- * are active there.
+ * Injects a drill plan's faults into real processes and the emulated links between them. As in the
+ * simulator (sim/plan/apply/apply.ts), the state of each process and link is recomputed from all
+ * active faults whenever one starts or ends.
  */
 export class LiveFaults {
   readonly #options: LiveFaultsOptions;
@@ -76,8 +84,8 @@ export class LiveFaults {
   }
 
   /**
-   * Begins and ends faults at their times. Comes back when the last one has begun or ended, or when
-   * the signal is aborted.
+   * Starts and ends `faults` at their scheduled times. Resolves after the last scheduled start or
+   * end, or when `signal` is aborted.
    */
   async run(faults: readonly TimedFault[], signal: AbortSignal): Promise<void> {
     const steps = stepsOf(faults);
@@ -87,7 +95,8 @@ export class LiveFaults {
       const together = steps.slice(at).filter((step) => step.atMs <= atMs + TOGETHER_MS);
       at += together.length;
       await this.#until(atMs - LOOK_MS, signal);
-      // The command has read the links once, so a cut must not end before it does.
+      // The `promote` command has read the links only once, so a partition must not end before the
+      // command does.
       if (this.#isConfirming) await this.#promoting;
       const [counts] = await Promise.all([this.#counts(faults), this.#options.views.look()]);
       await this.#until(atMs, signal);
@@ -95,15 +104,17 @@ export class LiveFaults {
       const beginning = together.filter(({ begins }) => begins).map(({ fault }) => fault);
       for (const fault of beginning) begun.set(fault, this.#begin(fault.what, counts));
       for (const { fault, begins } of together) if (!begins) this.#end(begun.get(fault)!, counts);
-      // Links are set first, so that nobody is told of the end of a process whose lines have gone.
+      // Set the links first, so that peers don't see the exit of a process whose network has
+      // already failed.
       await this.#derive();
       for (const fault of beginning) void this.#act(begun.get(fault)!);
     }
   }
 
   /**
-   * Begins faults now, waits until they are in force, and ends them `forMs` later. With null they
-   * last until `heal`. A server that they ended has a new process at once, which is not yet ready.
+   * Starts `faults` now, waits until they are in force, and ends them `forMs` later. With null they
+   * last until `heal`. When they end, a killed server is restarted, but its readiness is not
+   * awaited.
    */
   async strike(faults: readonly Fault[], forMs: number | null): Promise<FaultSeen[]> {
     const before = await this.#counts(faults.map((what) => ({ what })));
@@ -118,14 +129,14 @@ export class LiveFaults {
     return begun.map(seenOf);
   }
 
-  /** Ends all faults that still go on, so that every server is started and every link is whole. */
+  /** Ends all active faults, which restarts every stopped server and restores every link. */
   async heal(): Promise<void> {
     this.#options.promotion.giveUp();
     await this.#promoting;
     await this.#endAll(this.#active);
   }
 
-  /** Gives all servers the links that the active faults make. */
+  /** Sends all servers the network emulation rules that result from the active faults. */
   async setLinks(): Promise<void> {
     const { cluster, promotion } = this.#options;
     await cluster.addLinks(this.#linkRules, promotion.successor);
@@ -136,12 +147,15 @@ export class LiveFaults {
     return rulesOf(servers, servers[0]!.plan.config.links ?? [], this.#active);
   }
 
-  /** The faults that have begun so far, in that order. */
+  /** Reports of the faults that have started so far, in order of their start. */
   get seen(): FaultSeen[] {
     return this.#begun.map(seenOf);
   }
 
-  /** True once operators have begun a promotion, which unlike `--when-alone` always comes to an end. */
+  /**
+   * Whether a manual disaster promotion has started. Unlike one with `--when-alone`, it always
+   * terminates, so it can be awaited.
+   */
   get #isConfirming(): boolean {
     return this.#begun.some(
       ({ what }) => what.kind === 'promote' && what.whenAloneMs === undefined,
@@ -154,7 +168,7 @@ export class LiveFaults {
     await this.#derive();
   }
 
-  /** Waits until other servers than these lead all units and the registry. */
+  /** Waits until every unit and the cluster registry has a leader that is not among `servers`. */
   async #drained(servers: readonly number[]): Promise<void> {
     const { views } = this.#options;
     await until(`server ${servers.join(', ')} to lead nothing`, DRAIN_MS_MAX, async () => {
@@ -200,7 +214,7 @@ export class LiveFaults {
 
   #count(fault: Begun, counts: readonly LinkCount[]): void {
     if (fault.links.length > 0) fault.met += metBetween(fault, fault.countsBefore, counts);
-    // A zone that leads nothing has nothing to give away.
+    // Draining a zone that leads nothing doesn't count as an effect.
     if (fault.what.kind === 'drain' && fault.unitsHit.length > 0)
       fault.met += this.#drainsOf(fault.what) - fault.drainsBefore;
   }
@@ -209,7 +223,10 @@ export class LiveFaults {
     return what.kind === 'drain' ? (this.#options.operator.drains.get(what.zone) ?? 0) : 0;
   }
 
-  /** Sends a fault's signals. Comes back when its processes have ended or stand still. */
+  /**
+   * Sends a fault's signals, or starts its disaster promotion. Resolves when the signalled
+   * processes have ended or are suspended.
+   */
   async #act(fault: Begun): Promise<void> {
     const { what, servers } = fault;
     if (what.kind === 'promote') this.#promoting = this.#promote(fault, what);
@@ -241,13 +258,17 @@ export class LiveFaults {
     }
   }
 
-  /** The counts of links end with their process, and a promotion may end the last one that has any. */
+  /**
+   * Credits active link faults with the effects counted so far. Link counters vanish with their
+   * process, and a disaster promotion may end the last process that has any.
+   */
   async #countSoFar(): Promise<void> {
     const unmet = this.#active.filter(({ links, met }) => links.length > 0 && met === 0);
     const counts = await this.#counts(unmet).catch(() => []);
     for (const fault of unmet) this.#count(fault, counts);
   }
 
+  /** Brings links, processes and zone drains into the state that the active faults require. */
   async #derive(): Promise<void> {
     const { operator } = this.#options;
     const text = JSON.stringify(this.#linkRules);
@@ -258,8 +279,8 @@ export class LiveFaults {
   }
 
   /**
-   * Asks for the counts of all links. None if no fault is one of links, for each look costs the
-   * servers a moment.
+   * Fetches the message counters of all links. Returns none unless `faults` includes a link fault,
+   * because each poll briefly occupies the servers.
    */
   async #counts(faults: readonly { readonly what: Fault }[]): Promise<readonly LinkCount[]> {
     return faults.some(({ what }) => 'from' in what) ? this.#options.cluster.linkCounts() : [];

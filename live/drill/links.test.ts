@@ -19,19 +19,19 @@ function link(active: readonly ActiveFault[], from: number, to: number) {
 const direction = { from: { server: 1 }, to: { server: 3 }, oneWay: true } as const;
 
 describe('links of a live drill', () => {
-  it('are as they are where no fault is', () => {
+  it('are unchanged without a fault', () => {
     expect(rulesOf(SERVERS, cityLinks(ZONES), [at({ kind: 'crash', at: { server: 1 } })])).toEqual(
       [],
     );
   });
 
-  it('have delays on top of their own, in the direction of the fault alone', () => {
+  it("add a fault's delay to their own, only in the fault's direction", () => {
     const delay = at({ kind: 'delay', ms: 60, jitterMs: 40, ...direction }, [1, 3]);
     expect(link([delay], 1, 3)).toMatchObject({ delayMs: 68, jitterMs: 40, cut: false });
     expect(rulesOf(SERVERS, cityLinks(ZONES), [delay])).toHaveLength(1);
   });
 
-  it('take all that is wrong with them together', () => {
+  it('combine all faults that affect them', () => {
     const faults = [
       at({ kind: 'delay', ms: 1, jitterMs: 0, ...direction }, [1, 3]),
       at({ kind: 'delay', ms: 2, jitterMs: 5, ...direction }, [1, 3]),
@@ -53,25 +53,25 @@ describe('links of a live drill', () => {
   });
 });
 
-describe('what a fault has met', () => {
+describe('the effects of a link fault', () => {
   const count = { from: 1, to: 3, pid: 7, pushed: 0, vanished: 0, repeated: 0 };
   const cut = at({ kind: 'cut', ...direction }, [1, 3]);
 
-  it('is what its links have counted since it began', () => {
+  it('are what its links have counted since it began', () => {
     const [before, after] = [[{ ...count, vanished: 2 }], [{ ...count, vanished: 5, pushed: 9 }]];
     expect(metBetween(cut, before, after)).toBe(3);
     expect(metBetween(at({ kind: 'loss', share: 1, ...direction }, [1, 3]), before, after)).toBe(0);
     expect(metBetween(at({ kind: 'clog', ...direction }, [1, 3]), before, after)).toBe(9);
   });
 
-  it('counts from 0 where the sender is another process, and nothing where it is down', () => {
+  it('count from 0 if the sender has restarted, and are 0 if it is down', () => {
     expect(metBetween(cut, [{ ...count, vanished: 2 }], [{ ...count, pid: 8, vanished: 1 }])).toBe(
       1,
     );
     expect(metBetween(cut, [{ ...count, vanished: 2 }], [])).toBe(0);
   });
 
-  it('is nothing on other links', () => {
+  it('exclude other links', () => {
     expect(metBetween(cut, [], [{ ...count, to: 2, vanished: 4 }])).toBe(0);
   });
 });

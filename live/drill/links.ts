@@ -4,8 +4,8 @@ import type { Fault } from '../../sim/plan/faults.ts';
 import type { LinkCount } from '../cluster/local-cluster.ts';
 
 /**
- * Gives the rules over the sound links that all active faults make together, for each direction
- * that any of them meets.
+ * Returns a network emulation rule for each link direction that an active fault affects: the
+ * `healthy` link combined with all of its faults.
  */
 export function rulesOf(
   servers: readonly Place[],
@@ -25,8 +25,8 @@ export function rulesOf(
 }
 
 /**
- * Adds a fault to a link as the simulator does in sim/plan/apply/links.ts: delays add up, losses
- * don't know of each other, and the narrowest bandwidth counts.
+ * Applies a fault to a link, as the simulator does in sim/plan/apply/links.ts: delays add up,
+ * losses are independent, and the lowest bandwidth wins.
  */
 function withFault(link: Link, what: Fault): Link {
   switch (what.kind) {
@@ -51,7 +51,10 @@ function withFault(link: Link, what: Fault): Link {
   }
 }
 
-/** Tells which count of a link shows that a fault has met a message. */
+/**
+ * Returns an accessor for the link counter that shows whether a fault of this kind has affected
+ * messages.
+ */
 export function metOf({ kind }: Fault): (count: LinkCount) => number {
   switch (kind) {
     case 'cut':
@@ -64,8 +67,8 @@ export function metOf({ kind }: Fault): (count: LinkCount) => number {
 }
 
 /**
- * Counts how often a fault met a message between two looks. A sender whose process is another one
- * has counted from 0.
+ * Returns the number of messages that a link fault affected between two samples of the link
+ * counters. A sender that restarted in between has counted from 0.
  */
 export function metBetween(
   fault: ActiveFault,

@@ -30,9 +30,12 @@ import { accountsOf, seenAccount, seenTransfer, transfersOf } from './wire.ts';
 
 const STATUSES: Readonly<Record<string, number>> = TransferStatus;
 const ACCOUNTS_AT_ONCE = 4_096;
-/** The servers' code is compiled after so many transfers. */
+/** Number of warm-up transfers after which the servers' code is JIT-compiled. */
 const WARM_UP_TRANSFERS = 10_000;
-/** A light load needs less speed, so it gets only the transfers of this many of its seconds. */
+/**
+ * Caps the warm-up at the number of transfers that the load sends in this many seconds, because a
+ * light load needs less speed.
+ */
 const WARM_UP_SECONDS = 10;
 const WARM_UP_ACCOUNTS = 64;
 const WARM_UP_IN_FLIGHT = 32;
@@ -41,35 +44,40 @@ export interface LoadSetup extends Pick<Plan, 'seed' | 'units' | 'spareUnits'> {
   readonly load: Pick<LoadPlan, 'accounts' | 'contended' | 'patienceMs'>;
 }
 
-/** Says when requests fall due, and which. */
+/** A workload: the arrival times of requests, and the source of their content. */
 export interface Traffic {
   readonly arrivals: Arrivals;
   readonly mix: RequestSource;
 }
 
 interface LoadClient {
-  /** The zone's place in the list of all zones. */
+  /** Index of the client's zone in the list of all zones. */
   readonly zone: number;
-  /** The client stands beside the server whose address comes first. */
+  /** The client. Its addresses are ordered nearest first. */
   readonly client: RestartableClient;
 }
 
 /**
- * Sends requests in the simulator's form through real clients, each when it falls due. Every server
- * has a client beside it, which goes on through the next one when that server is away.
+ * Open-loop load generator: sends the simulator's requests through real clients at their scheduled
+ * times. There is one client per server, which fails over to the next nearest server.
  */
 export class LiveLoad {
   readonly requests = new Requests();
   readonly readings: Reading[] = [];
   readonly accounts: Accounts;
   readonly wire: Wire;
-  /** Null until a server was promoted. */
+  /**
+   * Resends the requests that a disaster promotion may have lost. Null until a server is promoted.
+   */
   resending: Resending | null = null;
   readonly #cluster: LocalCluster;
   readonly #patienceMs: number | undefined;
-  /** This client has the default retry window, whatever that of the others is. */
+  /**
+   * A client with the default retry window, even if the load's clients have a shorter one. It
+   * creates accounts and resolves unknown outcomes.
+   */
   readonly #patient: EvenkeelClient;
-  /** This generator draws the client of each request that names none. */
+  /** Picks the client for each request that doesn't name one. */
   readonly #random: Random;
   readonly #nowMs: () => number;
   #clients: readonly LoadClient[] = [];
@@ -108,11 +116,11 @@ export class LiveLoad {
   }
 
   /**
-   * Books transfers of nothing until the servers are as fast as those that have run for long: just
-   * after their start they take many times longer. They have accounts of their own.
+   * Books zero-amount transfers between separate accounts until the servers' code is JIT-compiled.
+   * Freshly started servers are many times slower.
    */
   async warmUp(perSecond = Infinity): Promise<void> {
-    // The first id after those of the load is the one that is never created.
+    // Skip the first id after the load's accounts, which must never be created.
     const ids = Array.from({ length: WARM_UP_ACCOUNTS }, (_, i) =>
       BigInt(this.accounts.count + 2 + i),
     );
@@ -131,7 +139,7 @@ export class LiveLoad {
     await Promise.all(all.map(({ client }) => ask(client.current)));
   }
 
-  /** Sends the traffic until it ends or `stop` is called. */
+  /** Sends requests at their arrival times, until the arrivals end or `stop` is called. */
   start({ arrivals, mix }: Traffic): void {
     let dueMs = arrivals.next();
     const tick = () => {
@@ -143,15 +151,17 @@ export class LiveLoad {
     tick();
   }
 
-  /** Closes all clients and makes new ones, each of which starts at its own server. */
+  /**
+   * Closes all clients and creates new ones, each of which first connects to its nearest server.
+   */
   replaceClients(): void {
     this.close();
     this.#clients = clientsOf(this.#cluster, this.#patienceMs);
   }
 
   /**
-   * Lets what falls due from now on go through clients that have yet to connect, as after the start
-   * of their process.
+   * Imitates an application restart: the clients whose nearest server is among `servers` send
+   * further requests through new, unconnected instances.
    */
   restartClients(servers: readonly number[]): void {
     const { clusterId } = this.#cluster.servers[0]!.plan.config;
@@ -161,7 +171,10 @@ export class LiveLoad {
     }
   }
 
-  /** A server was promoted, and has yet to start. */
+  /**
+   * Prepares to resend what a disaster promotion may have lost. Call it after the server is
+   * promoted and before it starts.
+   */
   succeeded(promised: Promised): void {
     const send = (request: NewRequest) => this.#add(request, this.#nowMs());
     const resending = new Resending(this.requests, promised, this.#clients.length, send);
@@ -173,17 +186,20 @@ export class LiveLoad {
     }
   }
 
-  /** Lets every client make a call, since an idle one would never meet the successor. */
+  /**
+   * Makes every client send one call, because an idle client would never discover the promoted
+   * cluster.
+   */
   async callOnce(): Promise<void> {
     await Promise.allSettled(this.#clients.map(({ client }) => client.current.topology()));
   }
 
-  /** How many requests fell due and have no answer yet. */
+  /** Number of requests in flight. */
   get unanswered(): number {
     return this.#unanswered;
   }
 
-  /** Lets nothing fall due any more, while what is unanswered goes on. */
+  /** Stops sending new requests. Those in flight continue. */
   stop(): void {
     clearTimeout(this.#timer ?? undefined);
   }
@@ -194,8 +210,8 @@ export class LiveLoad {
   }
 
   /**
-   * Sends the requests from row `from` on again that their clients gave up, to learn their outcome.
-   * Gives how many were answered, and the errors of the others.
+   * Resends the requests, from index `from` on, that have no definite outcome, to learn it. Returns
+   * the number that were answered, and the errors of the rest.
    */
   async resolve(from: number): Promise<{ resolved: number; errors: string[] }> {
     const { requests } = this;
@@ -213,7 +229,7 @@ export class LiveLoad {
     return { resolved: rows.length - errors.length, errors };
   }
 
-  /** Names a transfer and the status that its client was told. */
+  /** Returns "<transfer id> was <status>" for the request with index `row`, for error messages. */
   answerText(row: number): string {
     const status = Object.keys(STATUSES).find(
       (name) => STATUSES[name] === this.requests.status[row],
@@ -221,12 +237,15 @@ export class LiveLoad {
     return `${this.#transfers(row)[0]?.id} was ${status}`;
   }
 
-  /** Lists the rows of the requests from row `from` on. */
+  /** Returns the indexes of the requests from index `from` on. */
   rows(from: number): number[] {
     return Array.from({ length: this.requests.count - from }, (_, i) => from + i);
   }
 
-  /** Notes the answers from row `from` on, which must be to plain transfers, and gives their ids. */
+  /**
+   * Records in `results` the answered requests from index `from` on, which must be simple single
+   * transfers. Returns their transfer ids.
+   */
   tell(told: Told, from: number): bigint[] {
     const { outcome, timestampLo, timestampHi } = this.requests;
     const answered = this.rows(from).filter((row) => isAnswered(outcome[row]!));
@@ -252,7 +271,7 @@ export class LiveLoad {
         if (!client.followers.has(current)) this.resending?.answeredByFormer(number, row);
       },
       (error: ClientError) => {
-        // A request that was under way when the run ended stays open.
+        // A request that was in flight when the run ended stays unanswered.
         if (error.code === 'closed') return;
         const mayBeDone = error.code === 'outcome_unknown';
         this.#settle(row, mayBeDone ? Outcome.failed : Outcome.undone);
@@ -302,8 +321,9 @@ export class LiveLoad {
   }
 
   /**
-   * Notes the answer to a request. The member that made a chain fail tells why; a booked chain is
-   * known by its first member.
+   * Records the results of the request with index `row`, and returns its `Outcome`. For a failed
+   * chain it stores the status of the transfer that caused the failure, and for a booked chain that
+   * of the first transfer.
    */
   #told(row: number, results: readonly TransferResult[]): number {
     const [first] = results;

@@ -7,7 +7,7 @@ const said = (epochMs: number, server: number, text: string, term = 0, level = '
   line: { level, text, term },
 });
 
-describe('what servers have logged', () => {
+describe('replayed server logs', () => {
   const lines: Said[] = [
     said(1_700, 3, 'unhealthy: disk stalled', 0, 'warn'),
     said(1_500, 2, 'unit 1: leading', 5),
@@ -18,7 +18,7 @@ describe('what servers have logged', () => {
   ];
   const recorder = recorded(lines, 1, { startMs: 1_000, endMs: 2_000 });
 
-  it('tells who led, from the start of the load to the end of the run', () => {
+  it('show who led, from the start of the load to the end of the run', () => {
     expect(recorder.leaders).toEqual([
       { atMs: 0, unit: 1, server: 1, term: 4 },
       { atMs: 400, unit: 1, server: 0, term: 4 },
@@ -26,7 +26,7 @@ describe('what servers have logged', () => {
     ]);
   });
 
-  it('is kept where it warns, with its time in the run', () => {
+  it('keep warnings, with their time in the run', () => {
     expect(recorder.log).toEqual([
       { atMs: 700, server: 3, level: 'warn', text: 'unhealthy: disk stalled' },
     ]);

@@ -4,19 +4,19 @@ import { Recorder } from '../../sim/run/recorder.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 
 /**
- * What a server has said, or that its process has ended. The times of all processes are of this
- * machine's one clock.
+ * A line from a server's log file, or the exit or promotion of its process. Times are comparable,
+ * because all processes share this machine's clock.
  */
 export interface Said {
   readonly server: number;
   readonly epochMs: number;
-  /** Null if the server's process has ended. */
+  /** The log line, or null if the event is a process exit or a promotion. */
   readonly line: { readonly level: string; readonly text: string; readonly term: number } | null;
-  /** With a null `line`, this says that the server was promoted instead. */
+  /** Marks an event with a null `line` as the server's disaster promotion instead of its exit. */
   readonly isPromoted?: true;
 }
 
-/** Pino writes levels as these numbers. */
+/** Level names by Pino's numeric log levels. */
 const LEVELS: Readonly<Record<number, string>> = {
   30: 'info',
   40: 'warn',
@@ -24,7 +24,7 @@ const LEVELS: Readonly<Record<number, string>> = {
   60: 'error',
 };
 
-/** Reads all that the servers have written, in no order. */
+/** Reads the log files of all servers. The events are not sorted by time. */
 export function readLogs(cluster: LocalCluster): Said[] {
   return cluster.servers.flatMap(({ id, folder }) =>
     readFileSync(join(folder, 'server.log'), 'utf8')
@@ -34,7 +34,8 @@ export function readLogs(cluster: LocalCluster): Said[] {
 }
 
 /**
- * Reads a line of the log. Gives nothing for other text, such as the trace of an uncaught error.
+ * Parses one JSON log line into a list of one event. Returns none for other text, such as the stack
+ * trace of an uncaught error.
  */
 function saidIn(server: number, text: string): Said[] {
   let row: { time?: unknown; level?: unknown; msg?: unknown; term?: unknown };
@@ -53,7 +54,10 @@ function saidIn(server: number, text: string): Said[] {
   return [{ server, epochMs: Date.parse(time), line }];
 }
 
-/** Plays to a recorder what was said, as it would have heard it. */
+/**
+ * Replays server events in time order into the simulator's `Recorder`, which starts recording at
+ * `startMs`. Events after `endMs` are ignored.
+ */
 export function recorded(
   said: readonly Said[],
   units: number,

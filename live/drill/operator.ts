@@ -1,29 +1,35 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../client/index.ts';
 
-/** An operator who was refused, or got no answer, asks again after this. */
+/** Delay before a failed request to drain or restore a zone is retried. */
 const AGAIN_MS = 500;
 
-/** Keeps zones drained, or not, as the plan wants them. */
+/**
+ * Plays the operator in a drill: drains and restores zones, retrying until exactly the wanted zones
+ * are drained.
+ */
 export class Operator {
   readonly client: EvenkeelClient;
   #wanted: readonly string[] = [];
   readonly #drained = new Set<string>();
   #work: Promise<void> = Promise.resolve();
   #closed = false;
-  /** Counts how often each zone was drained. */
+  /** Number of completed drains, by zone name. */
   readonly drains = new Map<string, number>();
 
   constructor(client: EvenkeelClient) {
     this.client = client;
   }
 
+  /**
+   * Sets the zones that should be drained, and drains or restores zones in the background to match.
+   */
   want(zones: readonly string[]): void {
     this.#wanted = zones;
     this.#work = this.#work.then(() => this.#step());
   }
 
-  /** True if all zones are as the plan wants them. */
+  /** Whether exactly the wanted zones are drained. */
   get isDone(): boolean {
     const { size } = this.#drained;
     return size === this.#wanted.length && this.#wanted.every((zone) => this.#drained.has(zone));

@@ -3,7 +3,7 @@ import { restingOf, unitsUpTo, unplaced } from '../../sim/plan/cluster.ts';
 import { type Fault, type FaultKind, isOrder, type Order } from '../../sim/plan/faults.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 
-/** A live run takes as long as its plan says, so that an hour must do. */
+/** Longest duration allowed for a live drill, which runs in real time: 1 hour. */
 const DURATION_MS_MAX = 3_600_000;
 const WHEN_ALONE_MS_MIN = 5_000;
 
@@ -13,7 +13,10 @@ const CLOCK = 'all processes on this machine have one clock';
 const BUCKET = 'a drill cannot make a real bucket do that';
 const RELEASE = 'all servers are started from this one release';
 
-/** Tells why a fault can't happen to real processes. Null means that it can. */
+/**
+ * For each kind of fault, the reason why it can't be injected into real processes, or null if it
+ * can.
+ */
 const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null>> = {
   crash: null,
   stop: null,
@@ -51,10 +54,13 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null
   archive: 'a drill makes no backup of real servers',
 };
 
-/** These parts of a load are what the clients of a live run don't know how to ask for. */
+/** Options of a drill plan's load that only the simulator's clients support. */
 const SIMULATED = ['newAccounts', 'spread', 'readBacks', 'batchMs', 'imports', 'old'] as const;
 
-/** Names all that a plan asks for and real processes can't do; nothing of it is ever skipped. */
+/**
+ * Returns the reasons why a drill plan can't run on real processes, or none if it can. Unsupported
+ * parts of a plan are refused, never skipped.
+ */
 export function notLive(plan: Plan): string[] {
   const { durationMs, cores, load, faults } = plan;
   const problems: string[] = [];

@@ -3,14 +3,14 @@ import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { type FullQueue, fillQueue } from '../faults/full-queue.ts';
 import { endProcess, pauseProcess } from '../faults/processes.ts';
 
-/** Ends, stops and starts processes as the faults that are active want them. */
+/** Kills, pauses, resumes and restarts server processes as a drill's active faults require. */
 export class Processes {
   readonly #cluster: LocalCluster;
   readonly #down = new Set<number>();
   readonly #paused = new Set<number>();
-  /** The queues of the paused servers that swallow connections. */
+  /** The filled TCP accept queues of paused servers that ignore new connections, by server id. */
   readonly #queues = new Map<number, FullQueue>();
-  /** What waits for the end of a server's last process, if a fault has ended that. */
+  /** By server id, a promise for the exit of the last process that a fault ended. */
   readonly #ending = new Map<number, Promise<unknown>>();
   readonly #onFailure: (text: string) => void;
 
@@ -19,22 +19,24 @@ export class Processes {
     this.#onFailure = onFailure;
   }
 
-  /** Ends a server's process. True if the signal ended it. */
+  /** Ends a server's process. Resolves to whether the signal ended it. */
   end(id: number, signal: 'SIGKILL' | 'SIGTERM'): Promise<boolean> {
     const ending = endProcess(this.#cluster, id, signal);
     this.#ending.set(id, ending);
     return ending;
   }
 
-  /** Pauses a server's process. True once the kernel shows it as stopped. */
+  /**
+   * Suspends a server's process with SIGSTOP. Resolves to true once the kernel shows it as stopped.
+   */
   pause(id: number): Promise<boolean> {
     if (this.#cluster.server(id).pid !== null) this.#paused.add(id);
     return pauseProcess(this.#cluster, id);
   }
 
   /**
-   * Lets a paused server's machine take no connection until the server goes on. True if that
-   * worked.
+   * Fills a paused server's TCP accept queue, so that connection attempts are silently dropped
+   * until it resumes. Resolves to whether that worked.
    */
   async swallow(id: number): Promise<boolean> {
     const queue = await fillQueue(this.#cluster.server(id).address);
@@ -43,7 +45,7 @@ export class Processes {
     return queue.isFull;
   }
 
-  /** Starts and resumes the servers that no active fault keeps from it. */
+  /** Restarts and resumes the servers that no active fault keeps down or paused. */
   derive(active: readonly ActiveFault[]): void {
     for (const { id } of this.#cluster.servers) {
       const isAt = (kind: 'crash' | 'stop' | 'pause') => activeAt(active, id, kind).length > 0;

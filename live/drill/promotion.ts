@@ -9,35 +9,39 @@ import type { LocalServer } from '../cluster/local-server.ts';
 import { ownEnvironment } from '../cluster/supervised-child.ts';
 import { endProcess } from '../faults/processes.ts';
 
-/** `promote --when-alone` logs these, after a refusal and while the arbiter forbids an attempt. */
+/** Text that `promote --when-alone` logs after a promotion was refused. */
 const NOT_PROMOTED = 'the server was not promoted';
+/** Text that `promote --when-alone` logs while the arbiter forbids a promotion. */
 const WENT_ON_ALONE = 'may go on alone';
 const ERROR_CODE = /\b[a-z]+(?:_[a-z]+)+(?=: )/;
 
-/** The part of what `promote --json` prints that a drill needs. */
+/** The fields of the output of `promote --json` that a drill needs. */
 interface Printed {
   readonly confirmation: string;
   readonly resendFrom: string;
   readonly isLossless: boolean;
 }
 
-/** The code of an error. */
+/** The error code with which `promote` refused. */
 type Refusal = string;
 
 export interface LivePromotionOptions {
   readonly cluster: LocalCluster;
   readonly farServer: number;
-  /** This runs `evenkeel promote` once it is given its flags. */
+  /** Command line that runs `evenkeel promote`, without its flags. */
   readonly command: readonly string[];
   readonly nowMs: () => number;
-  /** The successor's files are written, and its process has yet to start. */
+  /** Called when the promoted server's files are written, before its process starts. */
   readonly onPromoted: (promised: Promised) => Promise<void>;
   readonly onServing: (successor: LocalServer) => void;
 }
 
-/** Carries out a plan's `promote` as operators would, by the real command. */
+/**
+ * Performs the disaster promotion of a drill plan as an operator would, by running the real
+ * `evenkeel promote`.
+ */
 export class LivePromotion {
-  /** The far server, once it has been promoted. */
+  /** The remote city's server once it has been promoted to found a new cluster, otherwise null. */
   successor: LocalServer | null = null;
   promotedMs: number | null = null;
   refusal: Refusal | null = null;
@@ -54,22 +58,28 @@ export class LivePromotion {
     return this.#options.cluster.server(this.#options.farServer);
   }
 
-  /** True if the promotion accounts for the end of this server's process. */
+  /** Whether an exit of this server's process is an expected result of the disaster promotion. */
   explainsExitOf(server: LocalServer): boolean {
     return server === this.#far ? this.#isUnderWay : server.isSuperseded;
   }
 
-  /** Ends a wait for the far server to be alone. A promotion that has begun is finished. */
+  /**
+   * Stops waiting for the remote server to become isolated (`--when-alone`). A promotion that has
+   * already begun is completed.
+   */
   giveUp(): void {
     this.#givingUp.abort();
   }
 
-  /** Comes back when the far server runs again. True if it was promoted, or that was refused. */
+  /**
+   * Attempts the disaster promotion, and resolves when the remote server is running again. Returns
+   * true if it was promoted or refused, and false if `--when-alone` never triggered.
+   */
   async run(order: Promote): Promise<boolean> {
     const { cluster, nowMs, onPromoted, onServing } = this.#options;
     const far = this.#far;
     this.#isUnderWay = true;
-    // Nothing but the command may write the configuration from here on.
+    // From here on, only the command may write the configuration.
     far.restarts = 'never';
     far.writeLinks();
     const { whenAloneMs } = order;
@@ -87,7 +97,8 @@ export class LivePromotion {
       const started = cluster.restart(far.id);
       await Promise.race([once(far, 'restarted'), started]);
       far.restarts = 'after any end';
-      // A server that was not promoted may have no quorum, and gets ready only when the faults end.
+      // A server that was not promoted may have no quorum, and becomes ready only when the faults
+      // end.
       if (this.successor === null) started.catch(() => {});
       else await started.then(() => onServing(far));
     } else far.restarts = 'after any end';
@@ -107,10 +118,13 @@ export class LivePromotion {
     return printed ?? refusalIn(said);
   }
 
-  /** Gives null if the service has found no reason to act. */
+  /**
+   * Runs `promote --when-alone`, which promotes the server once it has been isolated for `aloneMs`.
+   * Returns its report or refusal, or null if it never triggered.
+   */
   async #watch(aloneMs: number): Promise<Printed | Refusal | null> {
     if (this.#givingUp.signal.aborted) return null;
-    // The drill starts the server itself, so the service ends with its first attempt.
+    // The drill restarts the server itself, so the command is stopped after its first attempt.
     const isLast = (line: string) => line.startsWith('{"ok":true') || line.includes(NOT_PROMOTED);
     const flags = ['--when-alone', `${aloneMs}ms`];
     const { printed, said, isEnded } = await this.#command(flags, isLast, this.#givingUp.signal);
@@ -121,7 +135,10 @@ export class LivePromotion {
     return said.some((line) => line.includes(WENT_ON_ALONE)) ? 'city_went_on_alone' : null;
   }
 
-  /** Runs `promote` until it exits. It gets SIGTERM after its last line, or by the signal. */
+  /**
+   * Runs `evenkeel promote` until it exits, and returns its output. It gets SIGTERM when it prints
+   * a line for which `isLast` holds, or when `signal` is aborted.
+   */
   async #command(
     flags: readonly string[],
     isLast: (line: string) => boolean,
@@ -130,7 +147,7 @@ export class LivePromotion {
     const [file, ...words] = this.#options.command as [string, ...string[]];
     const args = [...words, '--config', configFileOf(this.#far.folder), '--json', ...flags];
     const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'pipe'], env: ownEnvironment() });
-    // A second SIGTERM would end the service at once.
+    // A second SIGTERM would end the command without cleanup.
     const end = (): void => void (child.killed || child.kill('SIGTERM'));
     signal?.addEventListener('abort', end);
     const said: string[] = [];

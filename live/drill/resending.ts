@@ -2,15 +2,24 @@ import type { Reading } from '../../sim/load/readings.ts';
 import type { NewRequest, Requests } from '../../sim/load/requests.ts';
 import { type Promised, Succession } from '../../sim/load/succession.ts';
 
-/** Does what programs must after a promotion: each sends again once its client has followed. */
+/**
+ * Does what applications must do after a disaster promotion: once a client has switched to the new
+ * cluster, it resends the requests that may have been lost.
+ */
 export class Resending {
   sentAgain = 0;
   readonly #succession: Succession;
   readonly #send: (request: NewRequest) => void;
-  /** For each client that has not followed yet, the rows that the former cluster has answered. */
+  /**
+   * For each client that has not yet switched to the promoted cluster, the indexes of the requests
+   * that the predecessor cluster answered.
+   */
   readonly #waiting: Map<number, number[]>;
 
-  /** Call this before the successor starts, when all answers are the former cluster's. */
+  /**
+   * Must be called before the promoted server starts, while all responses so far are from the
+   * predecessor cluster.
+   */
   constructor(
     requests: Requests,
     promised: Promised,
@@ -41,7 +50,10 @@ export class Resending {
     for (const row of rows) this.#repeat(row);
   }
 
-  /** A read that the former cluster answered from `resendFrom` on may show what is lost. */
+  /**
+   * Whether a read may be used in the safety checks. It may not if the predecessor cluster answered
+   * it at or after `resendFrom` and the promotion was lossy, because it may show lost transfers.
+   */
   counts({ row }: Reading, answeredNs: bigint): boolean {
     const { promised, formerRows } = this.#succession;
     return promised.isLossless || !formerRows.has(row) || answeredNs < promised.resendFrom;

@@ -28,9 +28,12 @@ import { settle, unitsAway } from './settle.ts';
 
 const HOME_MS_MAX = 600_000;
 const POLL_MS = 50;
-/** Each server is asked so often how it stands. */
+/** Pause between polls of each server's state. */
 const LOOK_MS = 100;
-/** A server that does not say by then how it stands is left out. */
+/**
+ * Timeout for a poll of a server's state. A server that doesn't answer in time keeps its last
+ * reported state.
+ */
 const ANSWER_MS_MAX = 400;
 const IMPATIENT = {
   retryWindowMs: ANSWER_MS_MAX,
@@ -38,7 +41,10 @@ const IMPATIENT = {
   silenceTimeoutMs: ANSWER_MS_MAX,
 };
 const PROGRESS_MS = 1_000;
-/** No row is booked this long before the load, so that those of the warm-up are told by their time. */
+/**
+ * Minimum idle time before the load starts, so that the warm-up's transfers can be recognized by
+ * their timestamps.
+ */
 const QUIET_MS = 100;
 const ATTEMPTS_MAX = 3;
 const RULE_MS_MAX = 120_000;
@@ -48,16 +54,21 @@ type Proofs = Pick<RunRecord, 'acknowledged' | 'money' | 'cities'>;
 
 export interface LiveOptions extends Omit<EngineOptions, 'onWait'> {
   readonly progress: Progress;
-  /** The URL of the bucket, for a plan with an arbiter. */
+  /**
+   * URL of the bucket that breaks ties between two cities (the arbiter), for a plan that has one.
+   */
   readonly arbiter?: string | undefined;
 }
 
-/** Does what a plan says to real processes on this machine, and gives all that was seen. */
+/**
+ * Runs a drill plan against real server processes on this machine, and returns the record of the
+ * run.
+ */
 export function runLive(
   given: Plan,
   { progress, arbiter, ...options }: LiveOptions,
 ): Promise<RunRecord> {
-  // Three new servers hold their units as if they had placed them, but never do so.
+  // A new cluster of three servers has the default layout without ever recording a placement.
   const plan = { ...given, topology: unplaced(given.topology) };
   progress.step(`${plan.drill}: starting ${clusterOf(plan).servers.length} servers`);
   const onWait = (text: string) => progress.update(text);
@@ -126,7 +137,7 @@ class LiveRun {
     await load.createAccounts();
     this.#progress.step('warming up');
     await load.warmUp(perSecond);
-    // Leaders may have left home meanwhile on a machine with other work.
+    // On a busy machine, leaders may have moved during the warm-up.
     await this.#home();
     await sleep(2 * QUIET_MS);
     this.#engine.resetClock();
@@ -150,7 +161,10 @@ class LiveRun {
     });
   }
 
-  /** Waits until no server and no client is left in a former cluster. */
+  /**
+   * After a disaster promotion, waits until the predecessor cluster's servers have stopped and all
+   * clients have switched. Then discards the reads that may show lost transfers.
+   */
   async #leaveFormer(): Promise<void> {
     const { load, findings } = this.#engine;
     const { resending, readings, requests } = load;
@@ -175,7 +189,10 @@ class LiveRun {
     return { promotedMs, refusal, lost, rpoMs, sentAgain, refusedAgain, twoBanksMs, unfenced };
   }
 
-  /** Waits for all leaders to be home. Throws `unavailable`, for a slow start is no finding. */
+  /**
+   * Waits until every unit is led by its preferred server. On timeout it throws `unavailable`,
+   * because a slow start is not a finding of the drill.
+   */
   async #home(resting = this.#engine.resting): Promise<void> {
     for (const startMs = performance.now(); performance.now() < startMs + HOME_MS_MAX; ) {
       const away = unitsAway(resting, this.#engine.views);
@@ -211,8 +228,8 @@ class LiveRun {
   }
 
   /**
-   * Checks books that stood still meanwhile. A server that is taken for dead, and elections, may
-   * still add entries.
+   * Runs the safety checks on the servers' SQLite books. Retries, up to `ATTEMPTS_MAX` attempts, if
+   * the books changed meanwhile, because failure detection and elections may still add entries.
    */
   async #checkBooks(): Promise<Proofs> {
     for (let attempt = 1; ; attempt += 1) {
@@ -240,7 +257,10 @@ class LiveRun {
     }
   }
 
-  /** All servers are of this release, and have the one clock of this machine. */
+  /**
+   * Returns the mapping from booking timestamps to drill time, for the history checks. All servers
+   * share this machine's clock.
+   */
   #timing(): CheckedHistory['timing'] {
     const startNs = BigInt(this.#startEpochMs) * 1_000_000n;
     return {

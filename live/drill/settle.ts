@@ -8,14 +8,19 @@ import type { Engine } from './engine.ts';
 
 const POLL_MS = 50;
 /**
- * Pending transfers of the load expire within 8 s of their booking, and until then entries come by
- * themselves.
+ * Time to wait for the load's pending transfers to expire. They do so within 8 s of booking, and
+ * until then their expiries add log entries.
  */
 const EXPIRED_MS = 9_000;
 const READY_SECONDS = 60;
-/** A successor calls the former servers every 5 s, and these must start first. */
+/**
+ * Timeout for the predecessor cluster's servers to be fenced after a disaster promotion. They must
+ * restart first, and the promoted server calls them only every 5 s.
+ */
 const FENCED_SECONDS = 60;
-/** These bounds are those of sim/check/settle.ts. */
+/**
+ * Timeout for every unit to have a leader again. It equals the simulator's, in sim/check/settle.ts.
+ */
 const LED_SECONDS = 10;
 const ANSWERED_SECONDS = 60;
 const SETTLED_SECONDS = 60;
@@ -23,11 +28,13 @@ const HOME_SECONDS = 20;
 const HOME_SECONDS_A_UNIT = 0.5;
 
 const GOALS = ['ready', 'restored', 'led', 'answered', 'home', 'equal'] as const;
+/** A condition that the cluster must reach after a drill's faults have healed. */
 export type Goal = (typeof GOALS)[number] | 'fenced' | 'followed';
 
 /**
- * Waits until a cluster whose load has ended and whose faults are healed is as it should be; names
- * what was not within its bound. 'led', 'home' and 'equal' need polled views.
+ * Liveness check after a drill: once the load has ended and the faults are healed, waits for each
+ * of `goals` in turn, and returns a finding for each that times out. 'led', 'home' and 'equal' need
+ * `views.poll` to be running.
  */
 export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promise<CheckResult> {
   const { setup: plan, members, load, views } = run;
@@ -94,7 +101,10 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
   return { findings, made: goals.length };
 }
 
-/** Lists the units that are not placed yet, that no server leads, or another one than should. */
+/**
+ * Returns the units that are not in their `resting` state: not yet placed, still moving,
+ * leaderless, or led by a server other than the preferred one.
+ */
 export function unitsAway(resting: Topology, views: Views): number[] {
   if (views.all.length === 0) return unitsUpTo(resting.units);
   const isHome = ({ id, isPlaced, isMoving, servers }: UnitPlace): boolean => {

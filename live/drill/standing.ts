@@ -4,7 +4,10 @@ import type { Watch } from '../../sim/check/index.ts';
 import type { Standing } from '../../sim/plan/targets.ts';
 import type { Views } from '../checks/views.ts';
 
-/** Tells who leads what, in the form by which the targets of a plan are found. */
+/**
+ * Returns which server currently leads which unit, in the form that the simulator uses to resolve a
+ * fault's target, such as "the leader of unit 1".
+ */
 export function standingOf(topology: Places, views: Views): Standing {
   return {
     topology,
@@ -19,7 +22,10 @@ export function standingOf(topology: Places, views: Views): Standing {
   };
 }
 
-/** Shows to `watch` what a server says of itself, so that it sees what may never happen. */
+/**
+ * Feeds a server's reported roles, terms and commit indexes to `watch`, which detects violations of
+ * Raft's invariants.
+ */
 export function watchView(watch: Watch, { serverId, units }: Topology, process: number): void {
   for (const { id: unit, role, term, commitIndex: commit, hasCopy } of units) {
     if (!hasCopy) continue;

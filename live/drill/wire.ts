@@ -3,7 +3,7 @@ import { u128At } from '../../ledger/books/settle-cut.ts';
 import { AccountWord, PendingState, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
 import type { SeenAccount, SeenTransfer } from '../../sim/load/readings.ts';
 
-/** Gives accounts of the simulator's load as the client takes them. */
+/** Converts the simulator's packed account records into the client's `NewAccount` objects. */
 export function accountsOf(words: Uint32Array): NewAccount[] {
   return recordsOf(words).map((at) => ({
     id: u128At(words, at + AccountWord.id),
@@ -13,7 +13,7 @@ export function accountsOf(words: Uint32Array): NewAccount[] {
   }));
 }
 
-/** Gives records of the simulator's load as the client takes them. */
+/** Converts the simulator's packed transfer records into the client's `NewTransfer` objects. */
 export function transfersOf(words: Uint32Array): NewTransfer[] {
   return recordsOf(words).map((at) => ({
     id: u128At(words, at + TransferWord.id),

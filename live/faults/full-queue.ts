@@ -1,19 +1,21 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A process of Node's that takes no connection keeps 511 waiting. The others here find no room. */
+/**
+ * Number of connections that overflows the accept queue of a Node.js process, whose backlog is 511.
+ */
 const CONNECTIONS = 511 + 20;
 const STILL_MS = 100;
 
 export interface FullQueue {
-  /** True if further attempts to connect vanish without a word. */
+  /** Whether the accept queue is full, so that further connection attempts are silently dropped. */
   readonly isFull: boolean;
   readonly release: () => void;
 }
 
 /**
- * Fills the queue of connections that a stopped process has yet to take. From then on its machine
- * swallows every attempt to connect, as one does that has no power or stands behind a firewall.
+ * Fills the TCP accept queue of a suspended process. Further connection attempts then get no reply,
+ * as from a machine that is powered off or firewalled.
  */
 export async function fillQueue(address: string): Promise<FullQueue> {
   const { hostname: host, port } = new URL(`http://${address}`);

@@ -2,13 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { procStat } from './proc-stat.ts';
 
-/** The kernel stops a process at once, but on a busy machine it may take this long to show. */
+/** Timeout for a process to show as stopped after SIGSTOP, which can lag on a busy machine. */
 const PAUSE_MS_MAX = 1_000;
 const POLL_MS = 5;
 
 /**
- * Ends a server's process, and keeps the server down. True if the signal ended it, false if it had
- * ended before.
+ * Ends a server's process without restarting it. Resolves to true if the signal ended it (for
+ * SIGTERM: with exit code 0), and to false if it had already ended.
  */
 export function endProcess(
   cluster: LocalCluster,
@@ -27,8 +27,8 @@ export function endProcess(
 }
 
 /**
- * Stops a server's process until SIGCONT. True once the kernel shows it as stopped, false if it has
- * ended or doesn't stop.
+ * Suspends a server's process with SIGSTOP. Resolves to true once the kernel shows it as stopped,
+ * and to false if it has ended or doesn't stop in time.
  */
 export async function pauseProcess(cluster: LocalCluster, id: number): Promise<boolean> {
   const { pid } = cluster.server(id);
