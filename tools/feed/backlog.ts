@@ -5,22 +5,34 @@ import { Bell } from './waiting.ts';
 
 export interface UnitStatus {
   readonly unit: number;
-  /** This process has stored so many of the unit's events. */
+  /** Number of the unit's events that this feed process has stored in the target. */
   readonly events: number;
-  /** The target has all that the unit had booked this long ago. It is 0 if it lacks nothing. */
+  /**
+   * How far the target lags behind the unit: it has every event booked longer ago than this. 0 if
+   * it has caught up.
+   */
   readonly lagMs: number;
 }
 
 interface UnitBacklog {
   readonly unit: number;
   waiting: FedEvent[];
-  /** This position lies after all waiting events, and is to be stored too. */
+  /**
+   * A position after all buffered events, which is stored with them. The stream reports one when it
+   * has skipped rows.
+   */
   passed?: Position | undefined;
-  /** The first event that is being written was booked at this time. */
+  /**
+   * Booking time of the first event of the write in progress. Null if none of the unit's events is
+   * being written.
+   */
   writingSinceMs: number | null;
-  /** All events up to this time have been read. */
+  /** Wall-clock time up to which all of the unit's events have been read. */
   readToMs: number;
-  /** Until the unit is heard, `readToMs` is only a guess. */
+  /**
+   * Whether a batch has arrived from the unit since the target was opened. Until then `readToMs` is
+   * only a guess.
+   */
   isHeard?: boolean;
   state: 'reading' | 'caught_up' | 'ended';
   events: number;
@@ -28,7 +40,10 @@ interface UnitBacklog {
 
 type Gathering = Pick<Target, 'batchEvents' | 'gatherMs'>;
 
-/** Holds the events that were read and are not stored yet, and knows from them each unit's lag. */
+/**
+ * Buffers the events that a feed has read but not yet stored. It batches them for the target,
+ * applies backpressure to the readers, and computes each unit's lag.
+ */
 export class Backlog {
   readonly #units: ReadonlyMap<number, UnitBacklog>;
   readonly #room = new Bell();
@@ -38,13 +53,16 @@ export class Backlog {
   #writingCount = 0;
   #oldestCameMs = 0;
 
-  /** Nothing is known of the time before the start, so the lag counts from then at first. */
+  /** The lag initially counts from now, because nothing is known about earlier times. */
   constructor(units: readonly number[]) {
     const fresh = { writingSinceMs: null, readToMs: Date.now(), state: 'reading' } as const;
     this.#units = new Map(units.map((unit) => [unit, { ...fresh, unit, waiting: [], events: 0 }]));
   }
 
-  /** Drops all events, because they are read again from the positions of a target just opened. */
+  /**
+   * Drops all buffered events, which will be read again from the positions of the newly opened
+   * target, and adopts its batch limits.
+   */
   restart({ batchEvents, gatherMs }: Gathering): void {
     this.#gathering = { batchEvents, gatherMs };
     this.#count = 0;
@@ -59,7 +77,10 @@ export class Backlog {
     }
   }
 
-  /** A unit of which nothing waits is always read, so that its lag is known whatever others do. */
+  /**
+   * Backpressure: waits while the buffer is full. A unit with no buffered events never waits, so
+   * that its lag stays known whatever other units do.
+   */
   async room(unit: number, signal: AbortSignal): Promise<void> {
     const of = this.#units.get(unit)!;
     while (!signal.aborted && of.waiting.length > 0 && this.#isFull) await this.#room.wait(signal);
@@ -82,15 +103,16 @@ export class Backlog {
     if (isFirst || this.#isFull) this.#news.ring();
   }
 
-  /** No further events of the unit are wanted. */
+  /** Marks the unit as finished: no more of its events will be added. */
   end(unit: number): void {
     this.#units.get(unit)!.state = 'ended';
     this.#news.ring();
   }
 
   /**
-   * Gives all that waits once a write is due, which it also is after the signal or the end of all
-   * units. Only then can the result be empty.
+   * Waits until a write is due (the batch is full or old enough, or only a position needs storing),
+   * then removes and returns everything buffered. It also returns when `signal` is aborted or all
+   * units have ended, and only then can the result be empty.
    */
   async take(signal: AbortSignal): Promise<Run[]> {
     const units = [...this.#units.values()];
@@ -114,6 +136,7 @@ export class Backlog {
     return runs;
   }
 
+  /** Records that the target has stored the events that `take` returned. */
   stored(runs: readonly Run[]): void {
     this.#writingCount = 0;
     for (const { unit, events } of runs) {
@@ -123,12 +146,15 @@ export class Backlog {
     }
   }
 
-  /** Counts the events that are being written too. */
+  /** Number of events read but not yet stored, including those being written. */
   get waitingEvents(): number {
     return this.#count + this.#writingCount;
   }
 
-  /** The target has all events from before this time. It is null until all units are heard. */
+  /**
+   * Wall-clock time before which the target has all events of all units. Null until every unit has
+   * sent a batch.
+   */
   get storedBeforeMs(): number | null {
     const units = [...this.#units.values()];
     if (!units.every(({ isHeard }) => isHeard)) return null;

@@ -1,22 +1,28 @@
 export type FeedErrorCode =
-  /** The target's address names no kind of target that the feed knows. */
+  /** The target's address, or a file that it names, can't be used. */
   | 'unknown_target'
-  /** A topic, table or folder exists, and is not as the feed would have made it. */
+  /** A topic, table or folder exists, but not in the form that the feed would create. */
   | 'other_form'
-  /** The stored cursor belongs to another cluster. */
+  /**
+   * The target's stored cursor belongs to another cluster, or to an event that this cluster doesn't
+   * have.
+   */
   | 'other_cluster'
-  /** The target has events that a promotion has lost. */
+  /** The target contains events that the cluster lost in a disaster promotion. */
   | 'events_lost'
-  /** The next events are behind the horizon. */
+  /** The next events are before the archive horizon, so the servers no longer have them. */
   | 'archived'
-  /** The target was written in a format that this release doesn't know. */
+  /** The target or the servers' cursors have a format that this release doesn't know. */
   | 'other_release'
-  /** The target does not let the feed in, or does not let it write. */
+  /** The target refuses the feed's login or its writes. */
   | 'access_denied'
-  /** A later feed of the same name has taken over. */
+  /** A later feed process with the same name has taken over the target. */
   | 'superseded';
 
-/** Trying again would not help. The message says what was wrong, and what to do. */
+/**
+ * A permanent failure of a feed, which a retry would not fix. The message says what is wrong and
+ * what to do.
+ */
 export class FeedError extends Error {
   override readonly name = 'FeedError';
   readonly code: FeedErrorCode;

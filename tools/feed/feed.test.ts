@@ -96,8 +96,8 @@ it('stores each event once and in order, however target and cluster fail', async
   );
 });
 
-describe('a target that is away for an hour', () => {
-  it.each(['fails', 'hangs'] as const)('and %s costs no event and little memory', async (fate) => {
+describe('a target that is down for an hour', () => {
+  it.each(['fails', 'hangs'] as const)('and %s loses no event and takes little memory', async (fate) => {
     const [cluster, store] = [new FakeCluster(3), new FakeStore()];
     cluster.book(3);
     const run = await start(cluster, store);
@@ -122,7 +122,7 @@ describe('a target that is away for an hour', () => {
   });
 });
 
-describe('a cluster that was away', () => {
+describe('a cluster that was unavailable', () => {
   async function awayFor(ms: number) {
     const [cluster, store] = [new FakeCluster(2), new FakeStore()];
     cluster.book(1, 20);
@@ -133,7 +133,7 @@ describe('a cluster that was away', () => {
     return { cluster, store, run };
   }
 
-  it('has a lag, since nobody knows what it has booked, and is followed again', async () => {
+  it('shows a lag, because what it has booked is unknown, and is followed again', async () => {
     const { cluster, store, run } = await awayFor(60_000);
     for (const lagMs of run.lags()) expect(lagMs).toBeGreaterThanOrEqual(60_000);
     cluster.isAway = false;
@@ -176,7 +176,7 @@ describe('a cluster that was away', () => {
   });
 });
 
-it('begins where it first began, also in a unit that has booked only while it was down', async () => {
+it('keeps its first start time, also for a unit that booked only while the feed was down', async () => {
   const [cluster, store] = [new FakeCluster(2), new FakeStore()];
   cluster.book(2, 3);
   await pass(1_000);
@@ -190,7 +190,7 @@ it('begins where it first began, also in a unit that has booked only while it wa
   expect(store.events.get(2)).toEqual(cluster.events[1]!.slice(3));
 });
 
-it('lets 256 units take turns at a few streams, and ends once all have caught up', async () => {
+it('lets 256 units share a few streams, and ends once all have caught up', async () => {
   const [cluster, store] = [new FakeCluster(256), new FakeStore()];
   store.gatherMs = HOUR_MS;
   for (let unit = 1; unit <= 256; unit += 5) cluster.book(unit, unit % 40);
@@ -211,7 +211,7 @@ it('knows the lag of idle units while busy ones, more than there are streams, wa
   expect(run.lags()).toEqual([...Array.from({ length: busy }, () => 30_000), 0]);
 });
 
-it.each([2, STREAMS_MAX + 1])('says that a cluster of %i units is away', async (units) => {
+it.each([2, STREAMS_MAX + 1])('reports that a cluster of %i units is unavailable', async (units) => {
   const [cluster, told] = [new FakeCluster(units), new Set<string>()];
   await start(cluster, new FakeStore(), { onEvent: ({ kind }) => told.add(kind) });
   await pass(2_000);
@@ -220,7 +220,7 @@ it.each([2, STREAMS_MAX + 1])('says that a cluster of %i units is away', async (
   expect([...told]).toEqual(['opened', 'cluster_failed']);
 });
 
-it('gathers a slow trickle into few writes, and stores what waits when it is stopped', async () => {
+it('batches a slow trickle into few writes, and stores what is buffered when it is stopped', async () => {
   const [cluster, store] = [new FakeCluster(1), new FakeStore()];
   store.gatherMs = 10_000;
   const run = await start(cluster, store);
@@ -232,7 +232,7 @@ it('gathers a slow trickle into few writes, and stores what waits when it is sto
   expectAll(cluster, store);
 });
 
-it('counts the events that it gathers or writes as waiting, and each once', async () => {
+it('counts buffered events and those being written as waiting, each once', async () => {
   const [cluster, store] = [new FakeCluster(2), new FakeStore()];
   store.gatherMs = 10_000;
   store.fate = (call) => (call === 'write' ? 'hangs' : 'works');
@@ -277,7 +277,7 @@ it('ends when a later feed has taken over, or the cluster refuses it', async () 
   expect(second.end).toBe(cluster.refusal);
 });
 
-it('goes on from the horizon, and says where to begin if it is behind it', async () => {
+it('resumes at the archive horizon, and says where to begin if its position is older', async () => {
   const [cluster, store] = [new FakeCluster(1), new FakeStore()];
   cluster.book(1, 3);
   const first = await start(cluster, store);
@@ -323,7 +323,7 @@ describe('after a promotion', () => {
     expectAll(cluster, store);
   });
 
-  it('a feed names the events that its target has too many, and goes on once told to', async () => {
+  it('a feed lists the lost events in its target, and continues once their loss is accepted', async () => {
     const { cluster, store, run } = await promoted(3);
     const [, , kept, , last] = store.events.get(2)!.map(({ timestamp }) => timestamp);
     const named = `unit 2: timestamp > ${kept} and timestamp <= ${last}\n`;

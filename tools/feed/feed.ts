@@ -10,17 +10,26 @@ export interface FeedOptions {
   readonly cluster: Cluster;
   readonly open: OpenTarget;
   readonly feedName: string;
-  /** A new target begins with the events after this time. */
+  /** Timestamp in ns after which a new target's events begin. An existing target ignores it. */
   readonly after: bigint;
   readonly notes?: boolean;
-  /** The feed ends once the target has all that was acknowledged before the feed began. */
+  /**
+   * Whether the feed ends once the target has everything that was acknowledged before the feed
+   * started.
+   */
   readonly endsCaughtUp: boolean;
-  /** The target may go on although it has events that were lost with these former clusters. */
+  /**
+   * Ids of predecessor clusters whose events, lost in a disaster promotion, the target may contain
+   * without stopping the feed.
+   */
   readonly acceptsLostOf?: readonly string[];
   readonly onEvent: (event: FeedEvent) => void;
 }
 
-/** The feed goes on after each of these. */
+/**
+ * A notification from a running feed: the target was opened, a successor cluster took over, or a
+ * retryable failure occurred.
+ */
 export type FeedEvent =
   | { readonly kind: 'opened'; readonly target: Pick<Target, 'positions' | 'after' | 'warnings'> }
   | { readonly kind: 'succeeded'; readonly clusterId: string }
@@ -28,15 +37,18 @@ export type FeedEvent =
 
 export interface FeedStatus {
   readonly clusterId: string;
-  /** The target is open, and has not failed since. */
+  /** Whether the target is open and has not failed since it was opened. */
   readonly isTargetUp: boolean;
   readonly targetFailures: number;
-  /** Counts the events that were read, and are not stored yet. */
+  /** Number of events read but not yet stored. */
   readonly waitingEvents: number;
   readonly units: readonly UnitStatus[];
 }
 
-/** Hands each event of a cluster to a target once, and in its unit's order. */
+/**
+ * Change data capture: delivers each event of a cluster to a target exactly once, in order within
+ * each unit.
+ */
 export class Feed {
   readonly #options: FeedOptions;
   #lineage: Lineage;
@@ -46,10 +58,16 @@ export class Feed {
   #isTargetUp = false;
   #failures = 0;
   #failuresInARow = 0;
-  /** An open that was given up may still get through, and then shuts out the one after it. */
+  /**
+   * Opens of the target that timed out. Each may still succeed and fence off a later open, whose
+   * `superseded` error is then retried.
+   */
   #abandonedOpens = 0;
 
-  /** Rejects as the client does if no server answers. */
+  /**
+   * Creates a feed after fetching the cluster's topology. Rejects with the client's error if no
+   * server answers.
+   */
   static async create(options: FeedOptions, signal: AbortSignal): Promise<Feed> {
     const topology = await options.cluster.topology({ signal });
     const numbers = topology.units.map(({ id }) => id);
@@ -90,9 +108,9 @@ export class Feed {
   }
 
   /**
-   * Runs until the signal, or until it has caught up if it is to end then, and tells whether it
-   * has. It outlasts a target or a cluster that is away, and rejects only with a `FeedError` or
-   * with a refusal by the cluster.
+   * Runs until `signal` is aborted or, with `endsCaughtUp`, until the feed has caught up. Returns
+   * whether it has caught up. It retries while the target or the cluster is unavailable, and
+   * rejects only with a `FeedError` or a refusal by the cluster.
    */
   async run(signal: AbortSignal): Promise<boolean> {
     for (;;) {
@@ -142,7 +160,7 @@ export class Feed {
       }
     } finally {
       this.#isTargetUp = false;
-      // All that counts is stored by now, or is read again.
+      // A failure to close loses nothing: each event is either stored or will be read again.
       await inTime('closing', target.close(), signal).catch(() => {});
     }
   }
@@ -163,7 +181,10 @@ export class Feed {
     }
   }
 
-  /** The reading before has gone on while the target was away, so that the lag stayed known. */
+  /**
+   * Replaces the reader by one that starts at the newly opened target's positions. The old reader
+   * kept running while the target was down, so that the lag stayed known.
+   */
   #readFor(target: Target, signal: AbortSignal): Reading {
     const { cluster, endsCaughtUp, notes = false, onEvent } = this.#options;
     const [{ clusterId }, units, backlog] = [this.#source, this.#units, this.#backlog];
@@ -194,7 +215,10 @@ export class Feed {
 
 class TooLate extends Error {}
 
-/** Gives up on a target that hangs, and sooner once the feed is to end. */
+/**
+ * Awaits an operation on the target, and throws `TargetTimeout` after `TARGET_MS_MAX`, or
+ * `STOP_MS_MAX` after `signal` is aborted.
+ */
 async function inTime<T>(what: string, work: Promise<T>, signal: AbortSignal): Promise<T> {
   const done = new AbortController();
   const waiting = childOf(signal);

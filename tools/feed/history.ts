@@ -3,12 +3,15 @@ import { lostEventsOf } from '../../server/core/feed/cursor.ts';
 import { FeedError } from './error.ts';
 import type { Position } from './target.ts';
 
-/** The feed needs no more of a client than this. */
+/** The methods of the client that a feed uses. */
 export type Cluster = Pick<EvenkeelClient, 'topology' | 'watchBatches'>;
 
 export const ADVICE = 'give this cluster a new target, or the feed another --name';
 
-/** The cluster that a feed reads, and those that it has succeeded. */
+/**
+ * The cluster that a feed reads, and the predecessor clusters that it replaced through disaster
+ * promotions.
+ */
 export interface Lineage {
   readonly clusterId: string;
   readonly formers: readonly { readonly clusterId: string; readonly events: readonly string[] }[];
@@ -22,7 +25,10 @@ export function lineageOf({ clusterId, promotion }: Topology): Lineage {
   };
 }
 
-/** The cluster was succeeded while the feed ran. What it has read and not stored may be lost. */
+/**
+ * Thrown when a disaster promotion has replaced the cluster while the feed was running. Events that
+ * were read but not yet stored may no longer exist.
+ */
 export class Succeeded extends Error {
   readonly lineage: Lineage;
 
@@ -33,8 +39,9 @@ export class Succeeded extends Error {
 }
 
 /**
- * Gives the positions from which a target goes on. Throws `events_lost` if it has events that a
- * promotion has lost, unless they are of a cluster in `accepted`.
+ * Returns the positions from which a target resumes, moving any that lies beyond what a disaster
+ * promotion kept back to the promotion's cut. Throws `events_lost` for such a position, unless its
+ * cluster is in `accepted`.
  */
 export function keptPositions(
   positions: ReadonlyMap<number, Position>,
@@ -48,7 +55,7 @@ export function keptPositions(
   for (const [unit, { cursor }] of [...positions].sort(([a], [b]) => a - b)) {
     const lost = lostEventsOf(unit, cursor, formers);
     if (lost === null) continue;
-    // The cut need not be at an event, so there is none to look for.
+    // The cut need not be at an event, so timestamp 0 skips the check that the event exists.
     kept.set(unit, { cursor: lost.cursor, timestamp: 0n });
     if (accepted.includes(lost.clusterId)) continue;
     lines.push(
@@ -62,7 +69,11 @@ export function keptPositions(
   throw new FeedError('events_lost', text.join('\n'));
 }
 
-/** Another cluster may have taken over the addresses, such as one restored from a backup. */
+/**
+ * Checks that the servers still belong to `clusterId`, because another cluster, such as one
+ * restored from a backup, may have taken over their addresses. Throws `ClusterReplaced` for a
+ * promoted successor, and `other_cluster` otherwise.
+ */
 export async function checkCluster(
   cluster: Cluster,
   clusterId: string,
@@ -80,8 +91,8 @@ export async function checkCluster(
 }
 
 /**
- * Makes sure that the unit has the event at this position. A cluster whose disks were all put back
- * to an earlier day keeps its id, and would take the cursor of an event that it no longer has.
+ * Throws `other_cluster` unless the unit has the event at a stored position. A cluster whose disks
+ * were all rolled back keeps its id, and would accept the cursor of an event that it no longer has.
  */
 export async function checkPosition(
   cluster: Cluster,

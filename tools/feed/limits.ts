@@ -1,25 +1,41 @@
-/** A server gives out 32 event streams, and others need some too. More units take turns. */
+/**
+ * Maximum number of event streams that a feed opens at once. A server allows 32, and other clients
+ * need some. With more units than streams, the units share them in time slices.
+ */
 export const STREAMS_MAX = 16;
 /**
- * A unit's turn ends after so many events, if it has not caught up before. The server has sent up
- * to 4 MiB ahead by then, which is work in vain, so turns must be much longer than that.
+ * Maximum number of events that a unit reads in one time slice on a shared stream. The server has
+ * sent up to 4 MiB ahead when a slice ends, which is wasted, so slices must be much longer than
+ * that.
  */
 export const TURN_EVENTS_MAX = 100_000;
-/** A unit counts as away if its turn begins with this much silence, in which a client tries all servers. */
+/**
+ * Timeout for the first batch of a unit's time slice on a shared stream, after which the unit
+ * counts as unavailable. It allows the client to try all servers.
+ */
 export const SILENT_TURN_MS = 15_000;
-/** Later in its turn a unit gives it up if it has sent nothing, or found no room, for this long. */
+/**
+ * A unit gives up its time slice on a shared stream after this long without a further batch, or
+ * without buffer space.
+ */
 export const STILL_TURN_MS = 5_000;
-/** A unit that has caught up rests this long for each unit of the cluster before its next turn. */
+/**
+ * Pause before a caught-up unit is read again, multiplied by the number of units. It applies when
+ * units share streams.
+ */
 export const REST_MS_PER_UNIT = 8;
 
-/** The word that a unit has caught up holds this long. After that its lag counts from then. */
+/**
+ * How long a unit's report that it has caught up keeps its lag at 0. After that, the lag counts
+ * from the report.
+ */
 export const CAUGHT_UP_HOLDS_MS = 5_000;
 
-/** A target that has not finished opening, writing or closing after this time counts as lost. */
+/** Timeout for opening, writing to or closing a feed's target. */
 export const TARGET_MS_MAX = 120_000;
-/** After a signal the last write and the close each get this long. */
+/** Timeout for the last write, and again for the close, once the feed has been told to stop. */
 export const STOP_MS_MAX = 5_000;
 
-/** The pause after a failure begins with the first, and doubles up to the second. */
+/** First delay of the exponential backoff after a failure. It doubles up to `RETRY_MS_MAX`. */
 export const RETRY_MS_MIN = 100;
 export const RETRY_MS_MAX = 10_000;

@@ -1,7 +1,7 @@
 import { Counter, Gauge, Registry } from '@prometheus-io/client';
 import type { FeedStatus } from './feed.ts';
 
-/** Writes how a feed stands in the text format of Prometheus. */
+/** Renders a feed's status in the Prometheus text format. */
 export async function metricsOf(
   feedName: string,
   { units, isTargetUp, targetFailures }: FeedStatus,

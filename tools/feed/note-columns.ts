@@ -1,16 +1,19 @@
 import { type Note, TransferFlag } from '../../client/index.ts';
 import type { FedEvent } from './target.ts';
 
-/** A feed with notes adds these columns to the rows of noted transfers, and of erasures. */
+/**
+ * Columns for a transfer's note (remittance information). A feed with `--notes` adds them to the
+ * rows of transfers that have a note, and of note erasures.
+ */
 export interface NoteColumns {
-  /** The transfer's own timestamp, which identifies the note together with the row's `id`. */
+  /** The transfer's own timestamp, which together with the row's `id` identifies the note. */
   readonly note_timestamp: bigint;
   readonly note_erased: boolean;
   readonly note_reference: string | null;
   readonly note_text: string | null;
   readonly note_party_name: string | null;
   readonly note_party_account: string | null;
-  /** The pairs as the text of a JSON object. */
+  /** The note's metadata pairs as a JSON object in text form, or null if it has none. */
   readonly note_metadata: string | null;
   readonly note_value_day: string | null;
 }
@@ -25,8 +28,9 @@ export const NOTE_TEXT_COLUMNS = [
 ] as const;
 
 /**
- * Gives null if the event has no note of its own. A hold's note is not repeated for its post, void or
- * expiry: an erasure names only the hold, and would not find such a copy.
+ * Returns the columns for an event's transfer note or note erasure, or null if it has neither. A
+ * pending transfer's note is not repeated for its post, void or expiry, because an erasure names
+ * only the pending transfer and would miss such a copy.
  */
 export function noteColumnsOf(event: FedEvent): NoteColumns | null {
   if (event.kind === 'note_erased') return columnsOf(event.transferTimestamp, { erased: true });

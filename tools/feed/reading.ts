@@ -17,20 +17,29 @@ export interface ReadingOptions {
   readonly clusterId: string;
   readonly units: readonly number[];
   readonly backlog: Backlog;
-  /** Each unit is read only until it has caught up once. */
+  /** Whether each unit is read only until it first catches up. */
   readonly endsCaughtUp: boolean;
   readonly notes: boolean;
-  /** The cluster can't be reached for now, and is asked again. */
+  /** Called when the cluster is temporarily unavailable or overloaded. The read is retried. */
   readonly onTrouble: (error: ClientError) => void;
 }
 
 const PASSING: readonly ClientErrorCode[] = ['unavailable', 'overloaded'];
-/** A unit that was not heard for this long may belong to another cluster by now. */
+/**
+ * After this long without a batch from a unit, the cluster's identity and the position are checked
+ * again, because another cluster may have taken over the addresses.
+ */
 const TRUSTED_MS = 10_000;
 
-/** Reads all units into the backlog, from where a target stands. */
+/**
+ * Streams the events of all units into a feed's backlog (buffer), starting at the target's stored
+ * positions.
+ */
 export class Reading {
-  /** This rejects with what trying again would not mend. */
+  /**
+   * Resolves when reading has finished or was stopped. Rejects with an error that a retry would not
+   * fix.
+   */
   readonly ended: Promise<void>;
   readonly #options: ReadingOptions;
   readonly #after: bigint;
@@ -51,12 +60,15 @@ export class Reading {
     this.ended = this.#run().finally(() => this.stop());
   }
 
-  /** Nothing is added to the backlog after this call. */
+  /** Stops reading. Nothing is added to the backlog after this call. */
   stop(): void {
     this.#stopping.abort();
   }
 
-  /** All positions are checked first, so that nothing is written beside a wrong one. */
+  /**
+   * Validates all units' positions, then follows all units. Validating first ensures that nothing
+   * is written to a target that has a wrong position.
+   */
   async #run(): Promise<void> {
     const { units } = this.#options;
     const { signal } = this.#stopping;
@@ -77,7 +89,10 @@ export class Reading {
     }
   }
 
-  /** Tells whether the unit has caught up. While each unit has a stream, a turn has no end. */
+  /**
+   * Reads one time slice of a unit's events, and returns whether the unit has caught up. If there
+   * is a stream for every unit, a slice has no limit.
+   */
   async #readTurn(unit: number): Promise<boolean> {
     const { cluster, backlog, units, endsCaughtUp, notes } = this.#options;
     const takesTurns = units.length > STREAMS_MAX;
@@ -112,7 +127,8 @@ export class Reading {
       if (isFirst) throw new ClientError('unavailable', `no server sends anything of unit ${unit}`);
       return false;
     } catch (error) {
-      // A successor refuses the cursor of an event that it lacks, which the target may lack too.
+      // A promoted cluster refuses the cursor of a lost event, which the target may not have stored
+      // either.
       if (error instanceof ClientError && error.code === 'failed_precondition') {
         await checkCluster(cluster, this.#options.clusterId, this.#stopping.signal);
       }
@@ -128,7 +144,7 @@ export class Reading {
     await checkCluster(cluster, clusterId, signal);
     const position = this.#positions.get(unit);
     if (position !== undefined) {
-      // A unit that has been idle since goes on after an event that is archived.
+      // The last event of a unit that has been idle since may be archived by now.
       await checkPosition(cluster, unit, position, signal).catch((error: unknown) => {
         if (!(error instanceof ArchivedError)) throw error;
       });
@@ -136,7 +152,10 @@ export class Reading {
     this.#heardMs.set(unit, performance.now());
   }
 
-  /** Tries for as long as the cluster is away. Gives nothing if the reading was stopped. */
+  /**
+   * Runs `work`, retrying with backoff for as long as the cluster is unavailable. Returns undefined
+   * if reading was stopped.
+   */
   async #patiently<T>(work: () => Promise<T>): Promise<T | undefined> {
     const { signal } = this.#stopping;
     for (let failures = 1; !signal.aborted; failures += 1) {
@@ -153,11 +172,11 @@ export class Reading {
           throw new FeedError('archived', text, { cause: error });
         }
         if (!(error instanceof ClientError && PASSING.includes(error.code))) throw error;
-        // The next stream may come from another cluster, however short the break was.
+        // The next stream may come from another cluster, however short the outage was.
         for (const unit of this.#heardMs.keys()) this.#heardMs.set(unit, -Infinity);
         this.#options.onTrouble(error);
       }
-      // The client has waited between its own tries already.
+      // The backoff stays short, because the client has already waited between its own retries.
       await pause(retryMs(Math.min(failures, 4)), signal);
     }
     return undefined;

@@ -1,13 +1,19 @@
-/** Tells the cluster that the target has all events from before this time. */
+/**
+ * Reports to the cluster that the feed's target has all events before `beforeMs`, so that archiving
+ * may delete them.
+ */
 export type Report = (beforeMs: number, signal: AbortSignal) => Promise<void>;
 
 const REPORT_MS_MAX = 10_000;
-/** A failure that lasts is told again after this time. */
+/** Minimum interval between warnings that a progress report has failed. */
 const REPEAT_MS = 60_000;
 
-/** Tells the cluster how far a feed has come, and warns if that fails. The feed goes on regardless. */
+/**
+ * Reports a feed's progress to the cluster, so that archiving keeps the events that the feed still
+ * needs. A failure is only a warning, and the feed continues.
+ */
 export class Reports {
-  /** The cluster has taken the last report that has ended. */
+  /** Whether the cluster accepted the last completed progress report. */
   isAccepted = false;
   readonly #report: Report;
   readonly #warn: (text: string) => void;
@@ -20,7 +26,7 @@ export class Reports {
     this.#warn = warn;
   }
 
-  /** Does nothing while its last report is under way. */
+  /** Sends a progress report in the background, unless the previous one is still in flight. */
   keepUp(beforeMs: number | null): void {
     if (this.#isUnderWay) return;
     this.#isUnderWay = true;

@@ -5,23 +5,29 @@ import type { NoteColumns } from './note-columns.ts';
 import type { FedEvent } from './target.ts';
 
 /**
- * One event as all targets store it. Its fields are named as the columns are. Amounts count the
- * ledger's minor units, and times are nanoseconds since 1970, UTC.
+ * One ledger event as all feed targets store it, with fields named like the columns. Amounts are in
+ * the ledger's minor units, and times in nanoseconds since 1970, UTC.
  *
- * A transfer between units has a row in each of the two, and both have its `amount`. Only `debited`
- * and `credited` may be summed over all rows: by ledger and account code they give the posted
- * balances of the trial balance.
+ * A transfer between units has a row in each of the two, and both have its `amount`. So only
+ * `debited` and `credited` may be summed over all rows: by ledger and account code, they give the
+ * posted balances of the trial balance.
  */
 export interface Row {
   readonly unit: number;
-  /** The number rises with each event of the unit, and has gaps. With `unit` it is the row's key. */
+  /**
+   * A number that increases with each event of the unit, with gaps. Together with `unit` it is the
+   * row's key.
+   */
   readonly sequence: bigint;
-  /** The unit booked the event at this time. Imported events may be older than those before them. */
+  /** When the unit booked the event. Imported events may be older than the events before them. */
   readonly timestamp: bigint;
   readonly kind: FedEvent['kind'];
-  /** The side of the transfer that the unit holds. An account's row has none. */
+  /**
+   * Which of the transfer's accounts are in this unit. Null if the event is not about a transfer's
+   * booking or expiry.
+   */
   readonly side: 'both' | 'debit' | 'credit' | null;
-  /** The id of the account or the transfer. An expiry has the id of its pending transfer. */
+  /** Id of the account or transfer. For an expiry, the id of the pending transfer. */
   readonly id: bigint;
   readonly ledger: number;
   readonly code: number;
@@ -31,23 +37,31 @@ export interface Row {
   readonly user_data_32: number;
   readonly debit_account_id: bigint | null;
   readonly credit_account_id: bigint | null;
-  /** The code of an account is null if another unit holds the account. */
+  /** The debit account's code. Null if the account is in another unit, or the event has none. */
   readonly debit_account_code: number | null;
   readonly credit_account_code: number | null;
   readonly amount: bigint | null;
   readonly requested_amount: bigint | null;
-  /** The pending transfer that was posted or voided, or has expired. */
+  /** Id of the pending transfer that this event posts, voids or expires, otherwise null. */
   readonly pending_id: bigint | null;
-  /** A pending transfer expires at this time. It is null if the transfer never expires. */
+  /** When a pending transfer expires. Null if it never does. */
   readonly expires_timestamp: bigint | null;
-  /** This was added to the posted debits of the debit account, if this unit holds it. */
+  /** Amount added to the debit account's posted debits. 0 if that account is in another unit. */
   readonly debited: bigint;
-  /** This was added to the posted credits of the credit account, if this unit holds it. */
+  /** Amount added to the credit account's posted credits. 0 if that account is in another unit. */
   readonly credited: bigint;
-  /** The pending balances on the unit's side rose by `reserved`, and fell by `released`. */
+  /**
+   * Amount by which the event raised the pending balances of the transfer's accounts in this unit.
+   */
   readonly reserved: bigint;
+  /**
+   * Amount by which the event lowered the pending balances of the transfer's accounts in this unit.
+   */
   readonly released: bigint;
-  /** The balances after the event are null for an account that another unit holds. */
+  /**
+   * First of the 8 account balances after the event. Each is null if its account is in another
+   * unit.
+   */
   readonly debit_account_debits_pending: bigint | null;
   readonly debit_account_debits_posted: bigint | null;
   readonly debit_account_credits_pending: bigint | null;
@@ -59,8 +73,9 @@ export interface Row {
 }
 
 /**
- * `u16` and `u32` are numbers, `text` is a word of small letters, and the others are bigints. `id`
- * and `amount` have 128 bits without a sign, and `i64` is never negative.
+ * Storage type of a feed column. `u16` and `u32` are numbers, `text` is a lowercase keyword, and
+ * the rest are bigints. `id` and `amount` are unsigned 128-bit integers, and `i64` is never
+ * negative.
  */
 export type ColumnType = 'u16' | 'u32' | 'i64' | 'u64' | 'id' | 'amount' | 'text';
 
@@ -107,13 +122,14 @@ const TYPES: {
   credit_account_credits_posted: 'amount?',
 };
 
-/** The columns of a row, in the order in which tables and files have them. */
+/** The columns of a feed row, in the order in which tables and files store them. */
 export const COLUMNS: readonly Column[] = Object.entries(TYPES).map(([name, type]) => ({
   name: name as keyof Row,
   type: type.replace('?', '') as ColumnType,
   isNullable: type.endsWith('?'),
 }));
 
+/** Flattens one of a unit's events into the row that all feed targets store. */
 export function rowOf(unit: number, event: FedEvent): Row {
   const { kind } = event;
   const moved = event.kind === 'account_created' || event.kind === 'note_erased' ? null : event;
@@ -126,7 +142,7 @@ export function rowOf(unit: number, event: FedEvent): Row {
   const credit: EventAccount | null = moved?.creditAccount ?? null;
   const resolved = moved?.pendingTransfer ?? null;
   const posted = kind === 'transfer' || kind === 'posted' ? transfer!.amount : 0n;
-  // One literal gives all rows the same shape, which keeps the targets' loops fast.
+  // A single literal gives all rows the same V8 shape, which keeps the targets' loops fast.
   return {
     unit,
     sequence: sequenceOf(event.cursor),
@@ -172,7 +188,10 @@ function erased({ transferId: id, ledger }: NoteErasedEvent): Subject {
   return { id, ledger, code: 0, flags: 0, userData128: 0n, userData64: 0n, userData32: 0 };
 }
 
-/** Writes a row as JSON. Bigints become decimal texts, because most readers round JSON's numbers. */
+/**
+ * Serializes a feed row as JSON. Bigints become decimal strings, because most JSON parsers round
+ * large numbers.
+ */
 export function rowJson(row: Row, note: NoteColumns | null = null): string {
   let json = '';
   for (const { name } of COLUMNS) {
@@ -187,9 +206,9 @@ export function rowJson(row: Row, note: NoteColumns | null = null): string {
 const CURSOR_VERSION_MAX = 2;
 
 /**
- * A cursor holds the times of the unit's last account and of its last booking. Each event raises
- * one of them and lowers none, so their sum rises also where imports make the timestamps fall. An
- * erasure raises a third number.
+ * Derives an event's sequence number from its cursor, which holds the timestamps of the unit's last
+ * account and last booking, and a third number that erasures raise. Each event raises one of them
+ * and lowers none, so their sum increases even where imports make event timestamps fall.
  */
 function sequenceOf(cursor: Uint8Array): bigint {
   if (cursor[0]! > CURSOR_VERSION_MAX) {

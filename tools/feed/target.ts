@@ -1,13 +1,20 @@
 import type { LedgerEvent, NoteErasedEvent } from '../../client/index.ts';
 import { FeedError } from './error.ts';
 
+/** An event that a feed delivers: a change to the ledger, or the erasure of a transfer note. */
 export type FedEvent = LedgerEvent | NoteErasedEvent;
 
-/** How far a unit's events were handed on. */
+/** How far a feed has delivered one unit's events. */
 export interface Position {
-  /** `watch({ unit, cursor })` continues after the last event that the target has. */
+  /**
+   * The cursor with which `watch({ unit, cursor })` resumes after the last event that the target
+   * has.
+   */
   readonly cursor: Uint8Array;
-  /** The time at which the unit booked that event, or 0 if a watch without notes would not find it. */
+  /**
+   * Booking timestamp of the last delivered event, used to check that the cluster still has it. 0
+   * if that can't be checked, as for a note erasure.
+   */
   readonly timestamp: bigint;
 }
 
@@ -15,11 +22,14 @@ export function positionAfter({ kind, cursor, timestamp }: FedEvent): Position {
   return { cursor, timestamp: kind === 'note_erased' ? 0n : timestamp };
 }
 
-/** Events of one unit that follow each other and what was written before. */
+/** Consecutive events of one unit, which directly follow those already written to the target. */
 export interface Run {
   readonly unit: number;
   readonly events: readonly FedEvent[];
-  /** The reading has passed rows after the last event. A run without events has this. */
+  /**
+   * The position to store, if the stream has skipped rows after the last event. Always set if
+   * `events` is empty.
+   */
   readonly passed?: Position | undefined;
 }
 
@@ -27,20 +37,29 @@ export function endOf({ events, passed }: Run): Position {
   return passed ?? positionAfter(events.at(-1)!);
 }
 
-/** The cluster whose events a target takes. */
+/** Identifies the cluster and the feed that write to a target. */
 export interface Source {
   readonly clusterId: string;
-  /** The cluster has succeeded these. It takes over their targets, which then bear its own id. */
+  /**
+   * Ids of the clusters that this one replaced through disaster promotions. It takes over their
+   * targets, which then store its id.
+   */
   readonly formerIds?: readonly string[];
-  /** Several feeds may write into one database, broker or bucket if their names differ. */
+  /** The feed's name. Feeds with different names can share a database, broker or bucket. */
   readonly feedName: string;
-  /** A new target begins with the events after this time, and keeps it. 0 means all events. */
+  /**
+   * Timestamp in ns after which a new target's events begin. The target stores it. 0 means all
+   * events.
+   */
   readonly after: bigint;
-  /** The events come with their notes, and with erasures. A target remembers that. */
+  /** Whether events include transfer notes and their erasures. The target records this setting. */
   readonly notes?: boolean;
 }
 
-/** A feed without notes gets no erasures, so it must not go on in a target that has texts. */
+/**
+ * Throws `other_form` if a feed without transfer notes would continue in a target that has notes,
+ * because it would miss their erasures.
+ */
 export function checkNotes(
   { notes }: Pick<Source, 'notes'>,
   hasNotes: boolean,
@@ -51,39 +70,48 @@ export function checkNotes(
   throw new FeedError('other_form', text);
 }
 
-/** Tells whether the source may go on in a target that has the events of this cluster. */
+/**
+ * Whether `source` may continue in a target written by the cluster `storedId`: it is that cluster,
+ * or a promoted successor of it.
+ */
 export function continues({ clusterId, formerIds = [] }: Source, storedId: string): boolean {
   return storedId === clusterId || formerIds.includes(storedId);
 }
 
 /**
- * A place that takes events. It stores the positions together with the events, both or neither, so
- * that nothing is lost or doubled wherever the feed is killed.
+ * A feed's destination, such as PostgreSQL or Kafka. It stores the positions atomically with the
+ * events, so that no event is lost or duplicated whenever the feed is killed.
  *
- * A `FeedError` is final. After any other error the feed closes the target, waits, opens it anew
- * and goes on from the positions that it then gives.
+ * A `FeedError` is final. After any other error the feed closes the target, waits, reopens it, and
+ * resumes from its stored positions.
  */
 export interface Target {
-  /** How far each unit was stored when the target was opened. A new target has no positions. */
+  /**
+   * Each unit's stored position at the time the target was opened, by unit. Empty for a new target.
+   */
   readonly positions: ReadonlyMap<number, Position>;
   /**
-   * The `after` of the source that first opened the target, which stores it before `open` resolves.
-   * A unit without a position begins there at every start: otherwise a second `--from now` would
-   * skip what a unit has booked while the feed was down.
+   * The start timestamp with which the target was first opened, stored before that open resolves. A
+   * unit without a position begins there at every start. Otherwise a second `--from now` would skip
+   * what the unit booked while the feed was down.
    */
   readonly after: bigint;
-  /** Settings of the target that put events at risk, each with what to do about it. */
+  /** Warnings about settings of the target that put events at risk, each with advice. */
   readonly warnings?: readonly string[];
-  /** The feed gathers this many events for a write, unless the oldest has waited `gatherMs`. */
+  /** Number of buffered events that triggers a write. */
   readonly batchEvents: number;
+  /** Longest time that an event is buffered before it triggers a write. */
   readonly gatherMs: number;
-  /** Stores the runs, at most one of a unit, and their last positions. One write runs at a time. */
+  /**
+   * Atomically stores the events, at most one run per unit, and each run's end position. Calls
+   * never overlap.
+   */
   write(runs: readonly Run[]): Promise<void>;
   close(): Promise<void>;
 }
 
 /**
- * Refuses a target of another form, cluster or release before it writes anything, and shuts out
- * an earlier feed of the same name that may still be running.
+ * Opens a feed's target, and fences off any earlier feed process of the same name. Before writing
+ * anything, it refuses a target of another form, cluster or release.
  */
 export type OpenTarget = (source: Source) => Promise<Target>;

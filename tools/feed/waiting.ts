@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { RETRY_MS_MAX, RETRY_MS_MIN } from './limits.ts';
 
-/** Resolves after that time, or as soon as the signal is aborted. */
+/** Resolves after `ms`, or as soon as `signal` is aborted. */
 export function pause(ms: number, signal: AbortSignal): Promise<void> {
   return new Bell().wait(signal, ms);
 }
@@ -10,11 +10,11 @@ export function retryMs(failures: number): number {
   return Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** (failures - 1));
 }
 
-/** Wakes all who wait for something to change. They then look for themselves. */
+/** A condition variable: `notifyAll` wakes all waiters, which then recheck their conditions. */
 export class Bell {
   readonly #waiting = new Set<() => void>();
 
-  /** Resolves at the next ring, after `ms`, or once the signal is aborted. */
+  /** Resolves at the next `notifyAll`, after `ms`, or when `signal` is aborted. */
   wait(signal: AbortSignal, ms = Infinity): Promise<void> {
     if (signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
@@ -35,7 +35,10 @@ export class Bell {
   }
 }
 
-/** Makes a controller that ends with its parent. Abort it at the end, so that the parent lets go. */
+/**
+ * Returns an `AbortController` that is aborted with `parent`. Abort it when done, to remove its
+ * listener from the parent.
+ */
 export function childOf(parent: AbortSignal): AbortController {
   const child = new AbortController();
   setMaxListeners(0, child.signal);
@@ -44,7 +47,7 @@ export function childOf(parent: AbortSignal): AbortController {
   return child;
 }
 
-/** Lets so many work at a time, in the order in which they came. */
+/** Limits the number of concurrent tasks to `count`, and admits waiting tasks in FIFO order. */
 export class Semaphore {
   readonly #waiting: (() => void)[] = [];
   #free: number;

@@ -16,7 +16,7 @@ const REPLICAS_MAX = 9;
 const FORM = 'kafka[+tls]://[USER@]HOST:PORT[,HOST:PORT...][/TOPIC][?OPTION=VALUE&...]';
 const OPTIONS = ['format', 'partitions', 'replicas', 'ca', 'cert', 'key', 'sasl'];
 
-/** What the address of a Kafka target says. Null stands for what it leaves open. */
+/** The parsed URL of a Kafka target. Null means that the URL doesn't specify the setting. */
 export interface KafkaAddress {
   readonly brokers: readonly string[];
   readonly topic: string | null;
@@ -35,18 +35,21 @@ export interface TlsFiles {
 
 export interface Sasl {
   readonly mechanism: Mechanism;
-  /** A bearer token names its user itself, so this is empty with one. */
+  /** The SASL user name. Empty with `oauthbearer`, whose token names the user. */
   readonly user: string;
 }
 
-/** No refusal repeats the whole address, since somebody may have put a password into it. */
+/**
+ * Parses a `kafka://` URL, or throws `unknown_target`. No error message repeats the whole URL,
+ * because it might contain a password.
+ */
 export function parseAddress(text: string): KafkaAddress {
-  // `URL` knows no list of hosts.
+  // `URL` can't parse a list of hosts.
   const parts = /^kafka(\+tls)?:\/\/(?:([^?]*)@)?([^/?]+)(?:\/([^?]*))?(?:\?(.*))?$/.exec(text);
   if (parts === null) refuse(`it must have the form ${FORM}`);
   const [, secure, user = '', hosts = '', topic = '', query = ''] = parts;
   if (user.includes(':')) refuse(`others could read a password in it. ${PASSWORD_ADVICE}`);
-  // A password with a question mark would be taken for options, and shown in their refusal.
+  // A password with a question mark would be parsed as options, and shown in their error message.
   if (query.includes('@')) refuse(`it has an "@" after its "?". Write that as %40`);
   const options = optionsOf(query);
   const tls = tlsOf(options, secure !== undefined);

@@ -15,7 +15,7 @@ function cluster(lists: Record<string, string>, addPartitions = 5): Ask {
   };
 }
 
-describe('the brokers for an opening', () => {
+describe('the brokers used to open a target', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
@@ -39,7 +39,7 @@ describe('the brokers for an opening', () => {
     expect((await findBrokers(given, cluster(lists)))[0]).toBe(first);
   });
 
-  it('are named if none answers', async () => {
+  it('are named in the error if none answers', async () => {
     const failure = findBrokers(['a', 'b'], cluster({})).catch((error: unknown) => error);
     await vi.advanceTimersByTimeAsync(10_000);
     expect(await failure).toMatchObject({

@@ -2,29 +2,30 @@ import { setMaxListeners } from 'node:events';
 import { Base, type BaseOptions } from '@platformatic/kafka';
 import { FeedError } from '../error.ts';
 
-/** What one broker says of itself and its cluster. */
+/** What one Kafka broker reports about itself and its cluster. */
 export interface View {
-  /** The addresses of the brokers that it believes to be alive. */
+  /** Addresses of the brokers that this broker believes to be alive. */
   readonly alive: readonly string[];
-  /** The highest version of each request that it takes, by the request's name. */
+  /** The highest version that the broker supports of each Kafka API, by API name. */
   readonly versions: ReadonlyMap<string, number>;
 }
 
-/** Rejects once the signal is aborted. */
+/** Fetches one broker's view of its cluster. Rejects when `signal` is aborted. */
 export type Ask = (broker: string, signal: AbortSignal) => Promise<View>;
 
 const FIRST_ANSWER_MS_MAX = 10_000;
 const OTHER_ANSWERS_MS_MAX = 2_000;
 const ADVERTISED_BROKERS_MAX = 9;
-/** The producer uses this version of AddPartitionsToTxn, which came with Kafka 2.8. */
+/** The version of AddPartitionsToTxn that the producer uses. It requires Kafka 2.8. */
 const ADD_PARTITIONS_VERSION = 3;
 
 /**
- * Lists brokers that answer, the one with the most current metadata first. The client starts each
- * request for metadata at the first broker of its list, and remembers no failure.
+ * Returns the Kafka brokers that answer, the one with the most current metadata first. The order
+ * matters because the client library sends each metadata request to the first broker of its list,
+ * and remembers no failures.
  *
- * A broker that has lost its controller still answers, with old metadata. The others no longer list
- * it as alive, so brokers are ranked by the number of answers that list them.
+ * A broker that has lost its controller still answers, with stale metadata. The other brokers no
+ * longer list it as alive, so brokers are ranked by the number of responses that list them.
  */
 export async function findBrokers(given: readonly string[], ask: Ask): Promise<string[]> {
   const first = await askUntil(FIRST_ANSWER_MS_MAX, (signal) =>
@@ -38,7 +39,7 @@ export async function findBrokers(given: readonly string[], ask: Ask): Promise<s
         .map(async (broker) => ({ broker, ...(await ask(broker, signal)) })),
     ),
   );
-  // The first address may be a load balancer's, which leads to any broker. It loses a tie.
+  // The first address may be a load balancer, which leads to any broker, so it loses a tie.
   const views = [...answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])), first];
   const votes = (broker: string) => views.filter(({ alive }) => alive.includes(broker)).length;
   views.sort((a, b) => votes(b.broker) - votes(a.broker));
@@ -54,7 +55,7 @@ export function askWith(options: Omit<BaseOptions, 'bootstrapBrokers'>): Ask {
     try {
       return await Promise.race([viewOf(client), silent.promise]);
     } finally {
-      // An orderly close would wait for a connection that is still being made.
+      // An orderly close would wait for a connection that is still being established.
       const sockets = [...client.connections].map(([, { socket }]) => socket);
       const closed = client.close();
       for (const socket of sockets) socket.destroy();
@@ -74,7 +75,7 @@ async function viewOf(client: Base): Promise<View> {
   };
 }
 
-/** Aborts the signal after that time, or when the work is done. */
+/** Runs `work` with a signal that is aborted after `ms`, or when the work is done. */
 async function askUntil<T>(ms: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const over = new AbortController();
   setMaxListeners(0, over.signal);

@@ -11,13 +11,16 @@ import {
   type TlsFiles,
 } from './address.ts';
 
-/** The password or token of a login comes from the file if there is one, else from `env`. */
+/** Sources of the Kafka password or token: `passwordFile` if it is given, otherwise `env`. */
 export interface Secrets {
   readonly passwordFile?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** Reads the files that the address names, and refuses those that can't be used. */
+/**
+ * Builds the Kafka client's TLS and SASL options from the files that the address names. Throws
+ * `unknown_target` if one can't be used.
+ */
 export function credentialsOf({ tls, sasl }: KafkaAddress, secrets: Secrets): ConnectionOptions {
   if (sasl === null && secrets.passwordFile !== undefined) {
     refuse('--password-file needs a user in it, as in kafka+tls://USER@HOST:PORT');
@@ -30,7 +33,7 @@ function tlsOf(files: TlsFiles): NonNullable<ConnectionOptions['tls']> {
     const path = files[option];
     return path === null ? undefined : read(`${option}=`, path);
   });
-  // Node takes a file without any certificate as a list of authorities, and then trusts nobody.
+  // Node accepts a file without certificates as a CA list, and then trusts nobody.
   if (ca !== undefined)
     attempt(`ca=${files.ca} is not a PEM certificate`, () => new X509Certificate(ca));
   const secureContext = attempt('cert and key are not a PEM certificate with its key', () =>
@@ -40,7 +43,7 @@ function tlsOf(files: TlsFiles): NonNullable<ConnectionOptions['tls']> {
 }
 
 function saslOf({ mechanism, user }: Sasl, { passwordFile, env }: Secrets): SASLOptions {
-  // Each login reads the file anew, so that a token can be replaced while the feed runs.
+  // Each login rereads the file, so that a token can be replaced while the feed runs.
   const password = (): string => {
     if (passwordFile === undefined) {
       return env[PASSWORD_VARIABLE] || refuse(`its login has no password. ${PASSWORD_ADVICE}`);

@@ -3,24 +3,36 @@ import { FeedError } from '../error.ts';
 import type { Position } from '../target.ts';
 import { FORMATS, type Format } from './address.ts';
 
-/** Every message of a topic for cursors has this key, so that compaction keeps the last one. */
+/** Key of every state message in the cursor topic, so that log compaction keeps only the latest. */
 export const CURSORS_KEY = 'evenkeel-feed';
-/** A release that changes the form of cursors or messages, other than by adding, raises this. */
+/**
+ * Format version of the stored cursors and messages. Raise it for any change other than an
+ * addition.
+ */
 const VERSION = 1;
-/** The topic has notes. Releases that would miss their erasures refuse this version. */
+/**
+ * Format version of a topic that contains transfer notes. Older releases, which would miss the
+ * notes' erasures, refuse it.
+ */
 const VERSION_NOTES = 2;
 
-/** All that a feed must know to go on. Each of its transactions ends with one such message. */
+/**
+ * The state that a Kafka feed needs to resume. Each of its transactions ends by writing this state
+ * to the cursor topic.
+ */
 export interface Cursors {
   readonly clusterId: string;
   readonly feedName: string;
-  /** Each start of the feed draws a new id, by which an earlier feed sees that it must end. */
+  /**
+   * Random id of the feed process that wrote this state. An earlier process that sees another id
+   * knows that it is superseded.
+   */
   readonly writerId: string;
   readonly format: Format;
   readonly notes?: boolean;
   readonly topicId: string;
   readonly partitions: number;
-  /** A unit without a position begins after this time. */
+  /** Timestamp in ns after which a unit without a position begins. */
   readonly after: bigint;
   readonly positions: ReadonlyMap<number, Position>;
 }

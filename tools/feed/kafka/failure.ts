@@ -1,9 +1,9 @@
 import { FeedError } from '../error.ts';
 
-/** The client wraps what went wrong in errors of its own, several deep. */
+/** An error from the Kafka client library, which wraps the root cause in several layers. */
 interface Nested extends Error {
   readonly code?: string;
-  /** Kafka's name for a broker's refusal. */
+  /** The Kafka protocol's name for a broker's error code. */
   readonly apiId?: string;
   readonly serverErrorMessage?: string | null;
   readonly errors?: readonly unknown[];
@@ -16,12 +16,15 @@ const NO_SUCH_FORM =
   /^(POLICY_VIOLATION|INVALID_(REPLICATION_FACTOR|PARTITIONS|CONFIG|TOPIC_EXCEPTION)|MESSAGE_TOO_LARGE|RECORD_LIST_TOO_LARGE)$/;
 const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE|ALERT_UNKNOWN_CA/;
 
-/** Whether a broker has refused something with this error code of Kafka's protocol. */
+/** Whether `error` or any of its causes is a broker's refusal with the Kafka error code `apiId`. */
 export function wasRefused(error: unknown, apiId: string): boolean {
   return causesOf(error).some((cause) => cause.apiId === apiId);
 }
 
-/** Says in one line what went wrong, as a `FeedError` if trying again would not help. */
+/**
+ * Converts an error of the Kafka client into one with a one-line message: a `FeedError` if a retry
+ * would not help, otherwise a plain `Error`.
+ */
 export function failureOf(error: unknown, topic: string): Error {
   const causes = causesOf(error);
   const ours = causes.find((cause) => cause instanceof FeedError);
@@ -60,7 +63,8 @@ export function failureOf(error: unknown, topic: string): Error {
       'Change partitions= or replicas=, or make both topics yourself';
     return new FeedError('other_form', text, options);
   }
-  // The broker fences after a time-out just as for a later feed. The next opening tells them apart.
+  // The broker fences the producer after a transaction timeout just as when a later feed starts.
+  // The next open distinguishes the two.
   if (refusal(FENCED) !== undefined) {
     const text = 'Kafka has fenced the feed: another one has started, or a transaction timed out';
     return new Error(text, options);

@@ -1,7 +1,8 @@
 /**
- * Kafka ends a transaction with a marker in each of its partitions. A broker that crashes among
- * them can take the transaction for ended, and never write the rest. The messages there then share
- * the fate of the producer's next transaction, which would lose events or double them.
+ * Recovery of hanging Kafka transactions. Kafka ends a transaction with a marker in each of its
+ * partitions. A broker that crashes while writing them can consider the transaction ended, and
+ * never write the rest. The messages in those partitions then share the outcome of the producer's
+ * next transaction, which would lose or duplicate events.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { KafkaRecord } from '@platformatic/kafka';
@@ -11,8 +12,9 @@ import type { TransactionalProducer } from './producer.ts';
 import type { Topic, Topics } from './topics.ts';
 
 /**
- * Gives hanging messages the outcome that their transaction has in the other partitions. No other
- * transaction may come between the producer's fence and this. Gives a warning for each outcome.
+ * Ends each hanging Kafka transaction (one whose markers are missing in some partitions) with the
+ * outcome that it has in the other partitions. Must run directly after the producer's `fence`,
+ * before any other transaction. Returns a warning per outcome applied.
  */
 export async function endHanging(
   topics: Topics,
@@ -44,21 +46,28 @@ export async function endHanging(
     const done = outcome === 'commit' ? 'committed' : 'aborted';
     warnings.push(`Kafka left a transaction hanging in ${names}, and the feed has ${done} it`);
   }
-  // A marker ends nothing that another producer id has written.
+  // A marker doesn't end what another producer id has written, so check that nothing still hangs.
   await topics.settle(topic);
   await topics.settle(cursorTopic);
   return warnings;
 }
 
-/** Tells whether the stored cursors have passed the events of this transaction. */
+/**
+ * Whether the committed cursors (`stored`) already cover the events of the transaction with this
+ * `number`.
+ */
 function isPassed(number: bigint | null, stored: KafkaRecord | null): boolean {
   if (stored === null) return false;
   const storedNumber = transactionOf(stored);
-  // Releases before 0.5.0 numbered no transactions. A doubled event is better than a lost one.
+  // Releases before 0.5.0 don't number transactions. A duplicate event is better than a lost one.
   return storedNumber === null || (number !== null && number <= storedNumber);
 }
 
-/** A feed's first transaction has no events to show its outcome, and the feed relies on it. */
+/**
+ * Whether a hanging message of the cursor topic is a feed's first write, which takes over the topic
+ * and moves no position. It must be committed: the feed relies on it, and it has no events that
+ * would show its outcome.
+ */
 function isTakeover(last: KafkaRecord, stored: KafkaRecord | null, name: string): boolean {
   if (last.key?.toString() !== CURSORS_KEY) return false;
   const before = stored === null ? new Map() : decodeCursors(stored, name).positions;

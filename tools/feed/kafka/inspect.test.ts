@@ -50,11 +50,11 @@ it.each([
   {},
   { replicas: 2, inSyncReplicasMin: 1 },
   { replicas: 1, inSyncReplicasMin: 1, hasUncleanElections: true },
-])('takes a topic with %o', async (settings) => {
+])('accepts a topic with %o', async (settings) => {
   expect((await inspected('t', settings, false)).warnings).toEqual([]);
 });
 
-it("takes another cluster's topic only for its successor", async () => {
+it("accepts another cluster's topic only for that cluster's successor", async () => {
   const asCluster = (formerIds: string[]) =>
     inspected('t', {}, true, { clusterId: 'd', formerIds });
   expect((await asCluster(['c'])).cursors).toEqual(CURSORS);

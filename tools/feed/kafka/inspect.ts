@@ -4,42 +4,58 @@ import { CURSORS_ENDING, type KafkaAddress } from './address.ts';
 import { type Cursors, decodeCursors } from './cursors.ts';
 import type { Topic, Topics } from './topics.ts';
 
-/** One start of the feed, over all the times that it opens its target. */
+/**
+ * The identity and fencing state of one feed process, kept across reopenings of its Kafka target.
+ */
 export interface Writer {
   readonly id: string;
-  /** The writer has stored its id, so any other one that it finds there came later. */
+  /**
+   * Whether this writer has stored its id in the cursor topic. Any other id found there afterwards
+   * belongs to a later feed.
+   */
   hasTakenOver: boolean;
-  /** The writer's last write to the topic for cursors. No read counts that ends before it. */
+  /**
+   * This writer's last write to the cursor topic, or null before the first. A read that ends before
+   * it is stale.
+   */
   lastWrite: Write | null;
 }
 
+/** The location of a write to the cursor topic. */
 export interface Write {
   readonly topicId: string;
   readonly offset: bigint;
 }
 
+/** What a feed expects of its Kafka topics. */
 export interface Wanted extends Source, Pick<KafkaAddress, 'format' | 'partitions'> {
   readonly topic: string;
   readonly writer: Writer;
 }
 
-/** Null stands for what is not there yet. */
+/**
+ * The current state of a feed's Kafka topics. A field is null if that topic, or the stored cursors,
+ * don't exist yet.
+ */
 export interface Found {
   readonly topic: Topic | null;
   readonly cursorTopic: Topic | null;
   readonly cursors: Cursors | null;
-  /** The settings with which the topics can lose what was committed. */
+  /** Warnings about topic settings that can lose committed messages. */
   readonly warnings: readonly string[];
 }
 
-/** Reads what the brokers have, and throws a `FeedError` unless this feed may write to it. */
+/**
+ * Reads a feed's Kafka topics and stored cursors, and throws a `FeedError` unless this feed may
+ * write to them.
+ */
 export async function inspect(
   topics: Pick<Topics, 'describe' | 'hasMessages' | 'lastCommitted'>,
   wanted: Wanted,
 ): Promise<Found> {
   const topic = await topics.describe(wanted.topic);
-  // Cursors are stored before the first message. Read in this order, a feed that is just starting
-  // never seems to have left messages without them.
+  // Cursors are stored before the first event. Reading in this order ensures that a feed that is
+  // just starting never appears to have written events without cursors.
   const hasMessages = topic !== null && (await topics.hasMessages(topic));
   const cursorTopic = await topics.describe(wanted.topic + CURSORS_ENDING);
   if (topic !== null) checkTopic(topic, wanted);
@@ -56,12 +72,16 @@ export async function inspect(
     );
   }
   const warnings = [topic, cursorTopic].flatMap((one) => (one === null ? [] : risksOf(one)));
-  // Stopping a feed that has begun would not make its events safer.
+  // Refuse risky settings only for a new feed: stopping a running one would not make its events
+  // safer.
   if (cursors === null && warnings.length > 0) otherForm(warnings.join('; '));
   return { topic, cursorTopic, cursors, warnings };
 }
 
-/** Events that Kafka loses are not sent again, and lost cursors make the feed send events twice. */
+/**
+ * Returns a warning if a topic's replication settings can lose committed messages. Lost events are
+ * not resent, and lost cursors cause duplicates.
+ */
 function risksOf({ name, replicas, inSyncReplicasMin, hasUncleanElections }: Topic): string[] {
   const settings = [
     ...(replicas >= 3 && inSyncReplicasMin < 2 ? ['min.insync.replicas=2'] : []),

@@ -22,7 +22,7 @@ describe('a transfer', () => {
       ...JSON.parse(value.toString()),
     }));
 
-  it('becomes a message for each account, with nothing of the balances of the other', () => {
+  it("becomes a message for each account, without the other account's balances", () => {
     const [debit, credit] = read(transfer({ debitAccount, creditAccount }));
     expect(debit).toMatchObject({ key: '1', side: 'debit', debited: '100', credited: '0' });
     expect(debit).toMatchObject({
@@ -80,7 +80,7 @@ describe('a note', () => {
   });
 });
 
-it('says the same in protobuf as in JSON', () => {
+it('encodes the same values in protobuf as in JSON', () => {
   const below = (bits: bigint) => fc.bigInt(0n, 2n ** bits - 1n);
   const values = {
     u16: below(16n).map(Number),

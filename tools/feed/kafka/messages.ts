@@ -16,14 +16,17 @@ export interface Message {
 
 const TRANSACTION_HEADER = Buffer.from('evenkeel-transaction');
 
-/** Kafka's framing of a message, and of a batch with the one header in it, takes less than this. */
+/** Upper bound on Kafka's framing overhead per message. */
 const MESSAGE_FRAME_BYTES = 32;
+/**
+ * Upper bound on Kafka's framing overhead per batch, including the one transaction header in it.
+ */
 const BATCH_FRAME_BYTES = 128;
 
 /**
- * Makes one message for each account that an event touches in its unit. A transfer within a unit
- * becomes two, just as one between units does, so a consumer need not know where accounts live.
- * An erasure names no account, so it goes to every partition.
+ * Returns one Kafka message for each account that an event touches in its unit. A transfer within a
+ * unit becomes two messages, just like one between units, so consumers need not know where accounts
+ * are. A note erasure names no account, so it goes to every partition.
  */
 export function messagesOf(
   runs: readonly Run[],
@@ -53,7 +56,10 @@ export function messagesOf(
   return messages;
 }
 
-/** Gives the last message for each partition a header with the number of their transaction. */
+/**
+ * Adds a header with the transaction's number to the last message for each partition, so that a
+ * hanging transaction can be identified.
+ */
 export function numbered(messages: readonly Message[], transaction: bigint): Message[] {
   const headers = new Map([[TRANSACTION_HEADER, Buffer.from(`${transaction}`)]]);
   const lastAt = new Map<number, number>();
@@ -63,13 +69,19 @@ export function numbered(messages: readonly Message[], transaction: bigint): Mes
   return result;
 }
 
-/** Null unless the message is the last that its transaction has for its partition. */
+/**
+ * Returns the transaction number from a record's header. Null unless the record is its
+ * transaction's last in that partition.
+ */
 export function transactionOf({ headers }: KafkaRecord): bigint | null {
   const value = headers.find(([key]) => key?.equals(TRANSACTION_HEADER))?.[1];
   return value ? BigInt(value.toString()) : null;
 }
 
-/** The client makes one batch of all that a request has for a partition, however large that is. */
+/**
+ * Splits messages into produce requests with at most `batchBytesMax` per partition. The client
+ * library would put all of a request's messages for a partition into one batch, however large.
+ */
 export function requestsOf(messages: readonly Message[], batchBytesMax: number): Message[][] {
   const requests: Message[][] = [];
   const batchBytes = new Map<number, number>();

@@ -11,13 +11,22 @@ import { offsetIn, TransactionalProducer } from './producer.ts';
 import { type Topic, Topics } from './topics.ts';
 
 const PARTITIONS = 12;
-/** Compaction leaves the newest segment alone, which by default grows to 1 GiB. */
+/**
+ * Segment size of the cursor topic. Compaction skips the active segment, which by default grows to
+ * 1 GiB.
+ */
 const CURSOR_SEGMENT_BYTES = 64 << 20;
 
-/** A key of its own keeps compaction from taking a probe for newer cursors. */
+/**
+ * A message that is written to the cursor topic and aborted, to learn a current offset. Its
+ * separate key keeps compaction from treating it as newer cursors.
+ */
 const PROBE = { partition: 0, key: Buffer.from('evenkeel-probe'), value: Buffer.from('{}') };
 
-/** The feed tries again by itself, so the client need only sit out a broker's short refusals. */
+/**
+ * Timeouts and retries of the Kafka client. They need only cover a broker's brief refusals, because
+ * the feed retries by itself.
+ */
 const PATIENCE = {
   connectTimeout: 10_000,
   requestTimeout: 30_000,
@@ -43,7 +52,8 @@ export async function openKafka(
   );
   const options: BaseOptions = { ...shared, bootstrapBrokers };
   const topics = new Topics(options);
-  // A topic has one feed, so its name as the id lets all who could write to it fence each other.
+  // The transactional id is the topic's name, so all feeds that could write to the topic fence each
+  // other.
   const producer = new TransactionalProducer(options, topic);
   try {
     return await takeOver(topics, producer, wanted, address.replicas);
@@ -53,13 +63,17 @@ export async function openKafka(
   }
 }
 
+/**
+ * Validates or creates the topics, fences earlier feeds, ends hanging transactions, and stores this
+ * writer's id with the cursors.
+ */
 async function takeOver(
   topics: Topics,
   producer: TransactionalProducer,
   wanted: Wanted,
   replicas: number | null,
 ): Promise<Target> {
-  // A feed that is refused, or superseded, must not fence the one that rightly runs.
+  // Inspect first: a feed that is refused or superseded must not fence the legitimate one.
   const before = await inspect(topics, { ...wanted, writer: await asVisible(topics, wanted) });
   await producer.fence();
   const cursorTopic =
@@ -79,11 +93,12 @@ async function takeOver(
       configs: { 'cleanup.policy': 'delete' },
     }));
   const ended = await endHanging(topics, producer, topic, cursorTopic);
-  // Only now can the earlier feed commit no more, so only a read that gets past this write counts.
+  // Only now is the earlier feed unable to commit, so only a read that gets past this write is
+  // current.
   const offset = await producer.probe({ ...PROBE, topic: cursorTopic.name });
   wanted.writer.lastWrite = { topicId: cursorTopic.id, offset };
   const { cursors, warnings, ...now } = await inspect(topics, wanted);
-  // A broker that is behind may not know the topics, which must not pass for a new target.
+  // A lagging broker may not know the topics, which must not be mistaken for a new target.
   if (now.topic?.id !== topic.id || now.cursorTopic?.id !== cursorTopic.id) {
     throw new Error(`the brokers don't agree yet on the topic ${topic.name} and its cursors`);
   }
@@ -107,8 +122,10 @@ async function takeOver(
 }
 
 /**
- * While the writer's own last write hangs, no read gets past it, and the stored cursors may still
- * name the feed before. No later feed has taken over, because it would have ended that write.
+ * Returns the writer's state as reads can confirm it. While its own last write hangs without a
+ * marker, no read gets past that write and the stored cursors may still name the previous feed, so
+ * it is treated as not having taken over. No later feed can have taken over, because it would have
+ * ended that write.
  */
 async function asVisible(topics: Topics, { topic, writer }: Wanted): Promise<Writer> {
   const { lastWrite } = writer;
@@ -160,14 +177,16 @@ class KafkaTarget implements Target {
       key: Buffer.from(CURSORS_KEY),
       value: encodeCursors(cursors),
     };
-    // Each commit and each opening writes to the topic for cursors, so its offsets number them.
+    // Each commit and each open writes to the cursor topic, so its offsets serve as transaction
+    // numbers.
     const { topicId, offset: number } = this.#writer.lastWrite!;
     const events = messagesOf(runs, cursors.format, this.#topic);
     const messages = [...numbered(events, number), ...numbered([closing], number)];
     try {
       const placed = await this.#producer.commit(messages, this.#topic.batchBytesMax);
       this.#writer.lastWrite = { topicId, offset: offsetIn(placed, closing.topic) };
-      // Kafka answers before it writes the markers, and only an opening ends what is left hanging.
+      // Kafka acknowledges a commit before it writes the markers, and only an open ends a hanging
+      // transaction.
       await this.#topics.waitForMarkers(placed);
     } catch (error) {
       throw failureOf(error, this.#topic.name);

@@ -2,9 +2,9 @@ const SEED = 0x9747b28c;
 const MIX = 0x5bd1e995;
 
 /**
- * Gives the partition that Java's producer gives a key, by the hash murmur2, so that other topics
- * keyed by account can be joined with this one. The client has the hash too, but computes it in
- * bigints, which takes longer than making the message.
+ * Returns the partition that Java's Kafka producer picks for a key (murmur2), so that this topic
+ * can be joined with others keyed by account. The client library has the hash too, but computes it
+ * with bigints, which takes longer than building the message.
  */
 export function partitionOf(key: Buffer, partitions: number): number {
   const whole = key.length & ~3;

@@ -9,18 +9,21 @@ import {
 import { type Message, requestsOf } from './messages.ts';
 import { retryOnlyRefusals } from './retries.ts';
 
-/** The broker aborts a transaction that stays open longer. Consumers wait for it until then. */
+/**
+ * Kafka transaction timeout. The broker aborts a transaction that stays open longer, and consumers
+ * are blocked until then.
+ */
 const TRANSACTION_MS = 30_000;
 const BATCH_BYTES_MAX = 1_000_000;
 
-/** The offset that a broker gave to the first message of a batch. */
+/** The offset that a broker assigned to the first message of a batch. */
 export interface Placed {
   readonly topic: string;
   readonly partition: number;
   readonly offset: bigint;
 }
 
-/** Writes transactions under one transactional id. After any error it must be closed. */
+/** Writes Kafka transactions under one transactional id. After any error it must be closed. */
 export class TransactionalProducer {
   readonly #producer: CarefulProducer;
 
@@ -31,21 +34,26 @@ export class TransactionalProducer {
       idempotent: true,
       timeout: TRANSACTION_MS,
       compression: 'zstd',
-      // The client's default claims to be producer 0, which a broker refuses once it knows the id.
+      // The client library's default claims to be producer 0, which a broker refuses once it knows
+      // the transactional id.
       producerId: -1n,
       producerEpoch: -1,
     });
     retryOnlyRefusals(this.#producer);
   }
 
-  /** Shuts out earlier producers of the id, and waits for their last transaction to end. */
+  /**
+   * Fences earlier producers with the same transactional id, and waits for their last transaction
+   * to end.
+   */
   async fence(): Promise<void> {
     await (await this.#producer.beginTransaction()).cancel();
   }
 
   /**
-   * Writes a message and aborts it, so that no reader of committed messages sees it. Gives its
-   * offset, which only the current leader can assign: all in-sync replicas must confirm the write.
+   * Writes a message in a transaction and aborts it, so that `read_committed` consumers never see
+   * it. Returns its offset, which only the current leader can assign, because all in-sync replicas
+   * must confirm the write.
    */
   async probe(message: Message): Promise<bigint> {
     const transaction = await this.#producer.beginTransaction();
@@ -55,7 +63,7 @@ export class TransactionalProducer {
   }
 
   /**
-   * Stores all messages or none, and tells where their batches are.
+   * Writes all messages in one transaction, and returns the offsets of their batches.
    * `batchBytesMax` is the topic's `max.message.bytes`.
    */
   async commit(messages: readonly Message[], batchBytesMax: number): Promise<Placed[]> {
@@ -69,13 +77,13 @@ export class TransactionalProducer {
     return placed;
   }
 
-  /** Has the brokers write a marker with this outcome, and no message, to each partition. */
+  /** Makes the brokers write a commit or abort marker, without any message, to each partition. */
   async end(
     outcome: 'commit' | 'abort',
     partitions: readonly Pick<Message, 'topic' | 'partition'>[],
   ): Promise<void> {
     const topics = [...new Set(partitions.map(({ topic }) => topic))];
-    // The client takes each partition modulo the count that it knows.
+    // Refresh the metadata, because the client takes each partition modulo the count that it knows.
     const metadata = await this.#producer.metadata({ topics, forceUpdate: true });
     const transaction = await this.#producer.beginTransaction();
     const empty = partitions.map((one) => ({ ...one, value: Buffer.alloc(0) }));
@@ -88,7 +96,10 @@ export class TransactionalProducer {
   }
 }
 
-/** Gives the offset of a message that was alone in its topic. */
+/**
+ * Returns the offset of the only message that a transaction wrote to `topic`. Throws if it got
+ * none.
+ */
 export function offsetIn(placed: readonly Placed[], topic: string): bigint {
   const offset = placed.find((one) => one.topic === topic)?.offset ?? -1n;
   if (offset < 0n) throw new Error(`a write to ${topic} was given no offset`);
@@ -97,8 +108,8 @@ export function offsetIn(placed: readonly Placed[], topic: string): bigint {
 
 class CarefulProducer extends Producer {
   /**
-   * From version 4 on AddPartitionsToTxn is for brokers alone. The client would take the newest,
-   * and so need the right ClusterAction wherever there are ACLs.
+   * Pins AddPartitionsToTxn to version 3. Later versions are for brokers only, so the client
+   * library's choice of the newest would need the ACL right ClusterAction.
    */
   override [kGetApi]<Request extends unknown[], Response>(
     name: string,

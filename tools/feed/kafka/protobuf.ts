@@ -17,10 +17,16 @@ const FIELDS = FeedRowSchema.fields
     tag: (number << 3) | WIRE_TYPES[scalar!]!,
   }));
 
-/** No field is longer than its tag, a length, and the 39 digits of 128 bits. */
+/**
+ * Reusable encoding buffer. No field is longer than 42 bytes: its tag, a length, and the 39 digits
+ * of 128 bits.
+ */
 const scratch = Buffer.alloc(FIELDS.length * 42);
 
-/** Writes a row as a `FeedRow`, without the objects that the library's `toBinary` would need. */
+/**
+ * Encodes a row as a protobuf `FeedRow` by hand, to avoid the objects that the library's `toBinary`
+ * would need.
+ */
 export function rowProtobuf(row: Row, note: NoteColumns | null = null): Buffer {
   let at = 0;
   for (const { name, scalar, tag } of FIELDS) {

@@ -1,12 +1,12 @@
 import { type Base, kPerformWithRetry, ResponseError } from '@platformatic/kafka';
 
 /**
- * Makes a client repeat a request only if the broker has answered it. After any other failure the
- * feed opens the target anew, and looks for brokers that answer.
+ * Patches a Kafka client to retry a request only if the broker has answered it with an error. After
+ * any other failure the feed reopens the target, and looks for brokers that answer.
  *
- * Each try at a silent broker would take a whole timeout. And a commit without an answer may still
- * be on its way, and would commit half of the next transaction if it arrived late. A new opening
- * gives a new epoch, under which the broker refuses it.
+ * Each retry at an unresponsive broker would take a full timeout. And an unanswered commit may
+ * still be in flight, and would commit half of the next transaction if it arrived late. Reopening
+ * raises the producer epoch, so the broker refuses it.
  */
 export function retryOnlyRefusals(client: Pick<Base, typeof kPerformWithRetry>): void {
   const perform = client[kPerformWithRetry].bind(client);

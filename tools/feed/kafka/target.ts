@@ -5,9 +5,9 @@ import { parseAddress } from './address.ts';
 import { credentialsOf, type Secrets } from './credentials.ts';
 
 /**
- * Gives the target at an address such as `kafka://HOST:PORT/TOPIC`, and refuses at once an address
- * that can't be used. One call stands for one start of the feed: it supersedes earlier ones when it
- * first opens the target, and never takes the target back from a later one.
+ * Returns the opener for a target such as `kafka://HOST:PORT/TOPIC`. Throws at once if the address
+ * can't be used. Each call represents one feed process: it supersedes earlier ones when it first
+ * opens the target, and never takes the target back from a later one.
  */
 export function kafkaTarget(
   addressText: string,
@@ -20,12 +20,12 @@ export function kafkaTarget(
   const writer = { id: randomUUID(), hasTakenOver: false, lastWrite: null };
   return async (source) => {
     const { openKafka } = await import('./open.ts');
-    // Certificates may have been renewed since the last time.
+    // Reread the credentials, because certificates may have been renewed since the last open.
     return openKafka(address, credentialsOf(address, secrets), source, writer);
   };
 }
 
-/** The makers of the Kafka client vouch for fewer releases of Node than Evenkeel runs on. */
+/** Throws on a Node release that Evenkeel runs on but the Kafka client library doesn't support. */
 function checkNode(version: string): void {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   if ((major === 22 && minor < 22) || (major === 24 && minor < 6)) {

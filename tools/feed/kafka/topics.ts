@@ -15,7 +15,7 @@ import { retryOnlyRefusals } from './retries.ts';
 
 export interface Topic {
   readonly name: string;
-  /** A topic that is deleted and made again has another id. */
+  /** Kafka's topic id, which changes if the topic is deleted and recreated. */
   readonly id: string;
   readonly partitions: number;
   readonly replicas: number;
@@ -28,16 +28,16 @@ export interface Topic {
 export interface NewTopic {
   readonly name: string;
   readonly partitions: number;
-  /** Null asks for three, or for as many as there are brokers if they are fewer. */
+  /** Replication factor. Null means 3, or the number of brokers if there are fewer. */
   readonly replicas: number | null;
   readonly configs: Readonly<Record<string, string>>;
 }
 
-/** A partition whose last messages have no marker after them. */
+/** A Kafka partition whose last messages are not followed by a commit or abort marker. */
 export interface OpenTransaction {
   readonly topic: string;
   readonly partition: number;
-  /** The offset of the first of them. */
+  /** Offset of the first message without a marker: the partition's last stable offset. */
   readonly offset: bigint;
   readonly last: KafkaRecord;
 }
@@ -48,26 +48,29 @@ const REPLICAS = 3;
 const WAIT_MS = 10_000;
 const POLL_MS_MAX = 50;
 const FETCH_BYTES = 1 << 20;
-/** A transaction takes two offsets of a topic for cursors: its message and its marker. */
+/**
+ * Number of offsets first read when searching a partition backwards. A transaction takes 2 offsets
+ * of the cursor topic: its message and its marker.
+ */
 const FIRST_WINDOW_OFFSETS = 8n;
 
-/** Looks at topics, and makes them. */
+/** Describes and creates Kafka topics, and reads the ends of their partitions. */
 export class Topics {
   readonly #admin: Admin;
   readonly #consumer: Consumer;
 
   constructor(options: BaseOptions) {
     this.#admin = new Admin(options);
-    // The client wants a group's name, although the feed joins none.
+    // The client library requires a group id, although the feed joins no group.
     this.#consumer = new Consumer({ ...options, groupId: options.clientId });
     retryOnlyRefusals(this.#admin);
     retryOnlyRefusals(this.#consumer);
   }
 
-  /** Null if there is no such topic. */
+  /** Returns a topic's layout and settings, or null if it doesn't exist. */
   async describe(name: string): Promise<Topic | null> {
     const described = await this.#admin
-      // Waiting for a topic that is missing would only delay its making.
+      // No retries: waiting for a missing topic would only delay its creation.
       .metadata({ topics: [name], forceUpdate: true, retries: 0 })
       .catch((error: unknown) => {
         if ((error as Error).message === `Unknown topic ${name}.`) return null;
@@ -83,7 +86,7 @@ export class Topics {
       name,
       id,
       partitions: partitions.length,
-      // A partition that is being moved lists its old replicas and its new ones.
+      // A partition that is being reassigned lists both its old and its new replicas.
       replicas: Math.min(...partitions.map(({ replicas }) => replicas.length)),
       inSyncReplicasMin: Number(config('min.insync.replicas') ?? Number.POSITIVE_INFINITY),
       hasUncleanElections: config('unclean.leader.election.enable') === 'true',
@@ -92,9 +95,10 @@ export class Topics {
     };
   }
 
-  /** Makes the topic, unless somebody else has just done so, and waits until brokers know it. */
+  /** Creates a topic, unless it was created concurrently, and waits until the brokers know it. */
   async create(topic: NewTopic): Promise<Topic> {
-    // Brokers that are down are missing from the metadata but take replicas, so only trying tells.
+    // Brokers that are down are missing from the metadata but can be assigned replicas, so find the
+    // number by trying.
     for (let replicas = topic.replicas ?? REPLICAS; ; replicas -= 1) {
       try {
         await this.#create(topic, replicas);
@@ -125,7 +129,10 @@ export class Topics {
     return open;
   }
 
-  /** Waits until each of these batches has a marker after it, and so until consumers can read it. */
+  /**
+   * Waits until each of the batches is followed by a transaction marker, so that consumers can read
+   * it.
+   */
   async waitForMarkers(placed: readonly Placed[]): Promise<void> {
     const topics = [...new Set(placed.map(({ topic }) => topic))];
     const request = { topics, timestamp: LATEST, isolationLevel: READ_COMMITTED };
@@ -136,7 +143,7 @@ export class Topics {
     });
   }
 
-  /** Waits until no transaction is open in the topic. */
+  /** Waits until no transaction is open in the topic. Throws after `WAIT_MS`. */
   async settle(topic: Topic): Promise<void> {
     await waitFor(`a hanging transaction in ${topic.name} to end`, async () =>
       (await this.openTransactions(topic)).length === 0 ? true : null,
@@ -144,10 +151,11 @@ export class Topics {
   }
 
   /**
-   * Gives the last committed message of a partition.
+   * Returns the last committed message of a partition, or null if there is none.
    *
-   * It waits until all transactions up to the offset `past` have ended. A deposed leader still
-   * answers reads, but never gets past an offset that its successor has assigned.
+   * It first waits until all transactions up to the offset `past` have ended (-1 for no wait). That
+   * rules out a stale read: a deposed leader still answers, but never gets past an offset that its
+   * successor has assigned.
    */
   async lastCommitted(topic: Topic, past: bigint, partition = 0): Promise<KafkaRecord | null> {
     const start = (await this.#offsets(topic.name, EARLIEST))[partition] ?? 0n;
@@ -167,7 +175,7 @@ export class Topics {
 
   async #create({ name, partitions, configs }: NewTopic, replicas: number): Promise<void> {
     const all = {
-      // With three replicas a commit is on two brokers, and one may be down.
+      // With 3 replicas a commit is on 2 brokers, so one may be down.
       'min.insync.replicas': replicas >= 3 ? '2' : '1',
       'unclean.leader.election.enable': 'false',
       ...configs,
@@ -180,7 +188,10 @@ export class Topics {
     });
   }
 
-  /** The search goes from the end, so that it takes no longer if compaction is behind. */
+  /**
+   * Returns the last record between the offsets `start` and `end`, or null. It searches backwards
+   * in growing windows, so it is no slower when compaction lags.
+   */
   async #last(
     topic: Topic,
     partition: number,
@@ -194,7 +205,7 @@ export class Topics {
       for (let offset = from; offset < to; ) {
         const batches = await this.#fetch(topic, partition, offset, isolationLevel);
         const final = batches.at(-1);
-        // Taking this for the end could give an older cursor, and so double events.
+        // Treating this as the end could return an older cursor, and so duplicate events.
         if (final === undefined) throw new Error(`${topic.name} gave nothing at offset ${offset}`);
         for (const { attributes, records } of batches) {
           if ((attributes & IS_CONTROL) === 0) last = records.at(-1) ?? last;
@@ -206,9 +217,13 @@ export class Topics {
     return last;
   }
 
-  /** Under `READ_COMMITTED`, batches of aborted transactions come without their records. */
+  /**
+   * Fetches a partition's record batches from `fetchOffset` on. Under `READ_COMMITTED`, the batches
+   * of aborted transactions have no records.
+   */
   async #fetch({ name, id }: Topic, index: number, fetchOffset: bigint, isolationLevel: number) {
-    // Before Kafka 3.1 a fetch names its topic. The client finds the name only of a tracked one.
+    // Before Kafka 3.1 a fetch names its topic, and the client library knows the names of tracked
+    // topics only.
     this.#consumer.topics.track(name);
     const { topics } = await this.#consumer.metadata({ topics: [name] });
     const { leader, leaderEpoch } = topics.get(name)!.partitions[index]!;
@@ -228,7 +243,10 @@ export class Topics {
     return responses[0]?.partitions[0]?.records ?? [];
   }
 
-  /** Under `READ_COMMITTED`, a partition ends where its first open transaction begins. */
+  /**
+   * Returns each partition's earliest or latest offset. Under `READ_COMMITTED`, the latest is where
+   * the first open transaction begins.
+   */
   async #offsets(
     name: string,
     timestamp: bigint,

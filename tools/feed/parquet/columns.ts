@@ -4,19 +4,22 @@ import { COLUMNS, type Column, type ColumnType, type Row } from '../row.ts';
 
 export interface FileColumn {
   readonly element: SchemaElement;
-  /** Gives the column's values in these rows. Decimals come as their bytes. */
+  /** Extracts the column's values from `rows`. Decimals are returned as big-endian bytes. */
   readonly valuesIn: (rows: readonly Row[]) => unknown[];
 }
 
 type Type = Omit<SchemaElement, 'name'>;
 
-/** No reader has decimals of more than 38 digits, while 128 bits may have 39. */
+/**
+ * Exclusive upper bound of an amount column. Parquet readers support decimals of at most 38 digits,
+ * while 128 bits may need 39.
+ */
 const DECIMAL_END = 10n ** 38n;
 const U64_END = 2n ** 64n;
 const AMOUNTS = COLUMNS.filter(({ type }) => type === 'amount').map(({ name }) => name);
 
 const TEXT: Type = { type: 'BYTE_ARRAY', converted_type: 'UTF8', logical_type: { type: 'STRING' } };
-/** Spark reads no timestamps in nanoseconds. */
+/** Parquet type for timestamps. It uses microseconds because Spark can't read nanoseconds. */
 const MICROSECONDS: Type = {
   type: 'INT64',
   converted_type: 'TIMESTAMP_MICROS',
@@ -34,13 +37,16 @@ function decimal(precision: number, bytes: number): Type {
   };
 }
 
-/** Spark and Trino have no types without a sign, so each number gets the next wider one. */
+/**
+ * The Parquet type for each column type. Spark and Trino have no unsigned types, so each integer
+ * gets the next wider signed type.
+ */
 const TYPES: Readonly<Record<ColumnType, Type>> = {
   u16: { type: 'INT32' },
   u32: { type: 'INT64' },
   i64: { type: 'INT64' },
   u64: decimal(20, 9),
-  // Most ids that are drawn at random have 39 digits.
+  // Text, because most random 128-bit ids have 39 digits.
   id: TEXT,
   amount: decimal(38, 16),
   text: TEXT,
@@ -59,7 +65,10 @@ function fileColumn({ name, type, isNullable }: Column): FileColumn {
   return { element, valuesIn };
 }
 
-/** Writes numbers in `width` bytes, 9 to 16, the highest first. One that overflows becomes null. */
+/**
+ * Encodes numbers as big-endian decimals of `width` bytes, 9 to 16. A number of 10^38 or more
+ * becomes null.
+ */
 function decimalsOf(values: readonly (bigint | null)[], width: number): (Uint8Array | null)[] {
   const bytes = new Uint8Array(values.length * 16);
   const view = new DataView(bytes.buffer);
@@ -77,14 +86,20 @@ function overflows(amount: Row[keyof Row]): boolean {
   return typeof amount === 'bigint' && amount >= DECIMAL_END;
 }
 
-/** Gives the amounts that are too large for their columns as JSON, or null if there are none. */
+/**
+ * Returns a JSON object of the row's amounts that are too large for their decimal columns, or null
+ * if there are none.
+ */
 function overflowOf(row: Row): string | null {
   if (!AMOUNTS.some((name) => overflows(row[name]))) return null;
   const large = AMOUNTS.filter((name) => overflows(row[name]));
   return JSON.stringify(Object.fromEntries(large.map((name) => [name, `${row[name]}`])));
 }
 
-/** The ledger stands in the name of a file's folder, and so not in the file. */
+/**
+ * The columns of a Parquet file. The ledger is omitted, because it is in the name of the file's
+ * folder (Hive partitioning).
+ */
 export const FILE_COLUMNS: readonly FileColumn[] = [
   ...COLUMNS.filter(({ name }) => name !== 'ledger').map(fileColumn),
   {
@@ -97,7 +112,9 @@ export const FILE_COLUMNS: readonly FileColumn[] = [
   },
 ];
 
-/** A feed with notes adds these. They are null in a row without a note. */
+/**
+ * Extra Parquet columns of a feed with `--notes`. They are null in a row without a transfer note.
+ */
 export const NOTE_ELEMENTS: readonly (SchemaElement & { readonly name: keyof NoteColumns })[] = [
   { name: 'note_timestamp', repetition_type: 'OPTIONAL', type: 'INT64' },
   { name: 'note_erased', repetition_type: 'OPTIONAL', type: 'BOOLEAN' },

@@ -7,7 +7,10 @@ import type { FedEvent, Run, Source } from '../target.ts';
 import { FILE_COLUMNS, NOTE_ELEMENTS } from './columns.ts';
 import { formatOf } from './record.ts';
 
-/** Only one group's rows are in memory in all their forms, and streams are heard between groups. */
+/**
+ * Rows per Parquet row group. Only one group is held in memory in all its intermediate forms, and
+ * the event loop runs between groups.
+ */
 const GROUP_ROWS = 25_000;
 const NS_PER_DAY = 86_400_000_000_000n;
 const MS_PER_DAY = 86_400_000;
@@ -16,15 +19,19 @@ const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 type Origin = Pick<Source, 'clusterId' | 'notes'>;
 
 /**
- * The library turns a decimal into bytes one at a time, which took half of a file's time. So it gets
- * the bytes, and learns that they are decimals only for the footer. They have no statistics then.
+ * Strips the decimal annotation from a column's schema, so that the library accepts pre-encoded
+ * bytes. Its own decimal encoding goes byte by byte, and would take half of a file's time. The
+ * annotation is restored for the footer, and such columns have no statistics.
  */
 function asBytes(element: SchemaElement): SchemaElement {
   const { converted_type: _old, logical_type: _new, ...bytes } = element;
   return isDecimal(element) ? bytes : element;
 }
 
-/** The events of one file, with the unit of each. */
+/**
+ * The events of one Parquet file, which share a UTC day and a ledger. `units[i]` is the unit of
+ * `events[i]`.
+ */
 interface Partition {
   readonly day: number;
   readonly ledger: number;
@@ -32,7 +39,10 @@ interface Partition {
   readonly events: FedEvent[];
 }
 
-/** Makes a file for each day and ledger that the runs have, in their order, by its folder. */
+/**
+ * Encodes one Parquet file for each day and ledger in `runs`, keeping the events' order. Returns
+ * the files by partition folder.
+ */
 export async function filesOf(
   runs: readonly Run[],
   source: Origin,

@@ -2,23 +2,27 @@ import type { SharedStore } from '../../../server/system/store/store.ts';
 import { FeedError } from '../error.ts';
 import { decodeRecord, encodeRecord, type JournalRecord } from './record.ts';
 
-/** Readers of Hive's layout pass over whatever begins with an underscore. */
+/**
+ * Name of the folder for the feed's journal and drafts. Readers of the Hive layout skip names that
+ * begin with an underscore.
+ */
 export const OWN_FOLDER = '_feed';
 const DIGITS = 12;
 const RECORD_NAME = new RegExp(`^_(\\d{${DIGITS}})$`);
 
-/** Writes a record's number so that names sort as numbers do. */
+/** Zero-pads a journal record's number, so that file names sort numerically. */
 export function numberText(number: number): string {
   return `${number}`.padStart(DIGITS, '0');
 }
 
 /**
- * Numbered records, of which the highest counts. A store lets only one writer create a number, and
- * that decides between two feeds.
+ * The write-ahead journal of a Parquet feed: numbered records, of which only the highest counts.
+ * The store lets only one writer create a given number (a conditional write), which fences a
+ * competing feed.
  *
- * Earlier records are removed, so a feed that has slept may create such a number a second time.
- * Nobody ever acts on that record: writers and readers look for a higher one after they have
- * written or read, and the highest is never removed.
+ * Earlier records are removed, so a feed that was paused may create an old number again. That
+ * record is never acted on: writers and readers check for a higher one after each write or read,
+ * and the highest is never removed.
  */
 export class Journal {
   readonly #store: SharedStore;
@@ -29,7 +33,7 @@ export class Journal {
     this.#folder = `${feedName}/${OWN_FOLDER}/journal`;
   }
 
-  /** Gives the highest record, or null if there is none. */
+  /** Returns the journal's highest record with its number, or null if the journal is empty. */
   async last(): Promise<{ readonly number: number; readonly record: JournalRecord } | null> {
     for (let number = await this.#highest(); number > 0; ) {
       const bytes = await this.#store.get(this.#pathOf(number));
@@ -44,7 +48,10 @@ export class Journal {
     return null;
   }
 
-  /** Adds the record that follows the highest. Gives false if another writer has got further. */
+  /**
+   * Appends a record as `number`, which must follow the highest, and removes the earlier ones.
+   * Returns false if another writer has taken that number or a later one.
+   */
   async add(number: number, record: JournalRecord): Promise<boolean> {
     if (!(await createOnce(this.#store, this.#pathOf(number), encodeRecord(record)))) return false;
     const numbers = await this.#numbers();
@@ -57,7 +64,10 @@ export class Journal {
     return true;
   }
 
-  /** Some stores take a conditional write for a plain one. Two feeds would then double events. */
+  /**
+   * Throws `other_form` if the store ignores conditional writes, which would let two feeds
+   * duplicate events. It tests by creating the existing record `number` again.
+   */
   async checkConditions(number: number, record: JournalRecord): Promise<void> {
     const isNew = await this.#store.create(this.#pathOf(number), encodeRecord(record));
     if (!isNew || (await this.#highest()) > number) return;
@@ -65,13 +75,13 @@ export class Journal {
     throw new FeedError('other_form', `${text}: use a store that has conditional writes`);
   }
 
-  /** Gives 0 if there is no record. */
+  /** Returns the highest record number, or 0 if there is no record. */
   async #highest(): Promise<number> {
     return Math.max(0, ...(await this.#numbers()));
   }
 
   async #numbers(): Promise<number[]> {
-    // NFS and file managers leave hidden files of their own.
+    // NFS and file managers leave hidden files.
     const names = (await this.#store.names(this.#folder)).filter((name) => !name.startsWith('.'));
     return names.map((name) => {
       const digits = RECORD_NAME.exec(name)?.[1];
@@ -87,8 +97,9 @@ export class Journal {
 }
 
 /**
- * Tells whether the file has these bytes now. It may have had them before: a try whose answer was
- * lost, or another feed that finished the same record, has written the same.
+ * Idempotently creates a file, and returns whether it now has exactly `bytes`. It may have had them
+ * already, from an attempt whose response was lost or from another feed that completed the same
+ * journal record.
  */
 export async function createOnce(
   store: SharedStore,

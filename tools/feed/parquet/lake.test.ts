@@ -102,7 +102,7 @@ describe('each event is stored once, and never seen twice', () => {
     expect(cases).toBeGreaterThan(200);
   });
 
-  test('with three feeds at once, of which each may sleep or fail at any call', async () => {
+  test('with three feeds at once, each of which may pause or fail at any call', async () => {
     const turn = fc.record({
       feed: fc.nat(2),
       calls: fc.integer({ min: 1, max: 30 }),
@@ -141,7 +141,7 @@ describe('each event is stored once, and never seen twice', () => {
     await fc.assert(property, { numRuns: process.env.EVENKEEL_EXHAUSTIVE === '1' ? 5_000 : 50 });
   });
 
-  test('when a feed wakes after its next number was used and removed', async () => {
+  test('when a paused feed resumes after its next record number was used and removed', async () => {
     const bucket = new Bucket();
     const sleeper = await Lake.open(bucket.store(), SOURCE);
     await feed(bucket.store(), 2);
@@ -150,7 +150,7 @@ describe('each event is stored once, and never seen twice', () => {
     expect([bucket.events, bucket.doubled]).toEqual([ALL, []]);
   });
 
-  test('when a feed opens, and the record that it was about to read is that of a sleeper', async () => {
+  test('when a feed opens, and the record that it was about to read is a stale one from a paused feed', async () => {
     const bucket = new Bucket();
     const sleeper = await Lake.open(bucket.store(), SOURCE);
     const running = await Lake.open(bucket.store(), SOURCE);
@@ -167,7 +167,7 @@ describe('each event is stored once, and never seen twice', () => {
     expect([bucket.events, bucket.doubled]).toEqual([ALL, []]);
   });
 
-  test('when the store repeats each write whose answer it has lost', async () => {
+  test('when the store repeats each write whose response was lost', async () => {
     const bucket = new Bucket();
     const twice: Gate = async (call) => {
       call();
@@ -178,7 +178,7 @@ describe('each event is stored once, and never seen twice', () => {
   });
 });
 
-test('a feed whose write fails after a later one has opened ends, and does not open anew', async () => {
+test('a feed whose write fails after a later one has opened ends, and does not reopen', async () => {
   const bucket = new Bucket();
   const store = bucket.store();
   const earlier = await Lake.open(store, SOURCE);
@@ -187,7 +187,7 @@ test('a feed whose write fails after a later one has opened ends, and does not o
   await expect(write(earlier, 1, 2)).rejects.toMatchObject({ code: 'superseded' });
 });
 
-test('files that their owner has taken away stay away, and one record is all that is kept', async () => {
+test('files that the user has removed are not published again, and only one record is kept', async () => {
   const bucket = new Bucket();
   await feed(bucket.store(), 3);
   for (const path of bucket.files.keys()) if (path.endsWith('.parquet')) bucket.files.delete(path);
@@ -196,7 +196,7 @@ test('files that their owner has taken away stay away, and one record is all tha
   expect([...bucket.files.keys()]).toEqual(['bank/_feed/journal/_000000000008']);
 });
 
-test('the folder keeps where it began, and the positions of units that a write leaves out', async () => {
+test('the folder keeps its start time, and the positions of units that a write omits', async () => {
   const store = new Bucket().store();
   const lake = await Lake.open(store, { ...SOURCE, after: 2n ** 62n + 1n });
   const position = { cursor: Buffer.of(0, 255), timestamp: 2n ** 62n + 3n };
@@ -262,14 +262,14 @@ test('a file of the same name with other events is never replaced', async () => 
   expect(bucket.events).toEqual([99]);
 });
 
-test('a store that ignores conditions gets no event', async () => {
+test('a store that ignores conditional writes gets no event', async () => {
   const bucket = new Bucket();
   bucket.hasConditions = false;
   await expect(feed(bucket.store(), 1)).rejects.toThrow(/ignores If-None-Match/);
   expect(bucket.events).toEqual([]);
 });
 
-test('a successor takes over the folder of its former cluster, which is then refused', async () => {
+test('a successor takes over the folder of its predecessor cluster, which is then refused', async () => {
   const store = new Bucket().store();
   await Lake.open(store, SOURCE);
   await Lake.open(store, { ...SOURCE, clusterId: 'second', formerIds: ['first'] });

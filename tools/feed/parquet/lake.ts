@@ -5,7 +5,10 @@ import { checkNotes, continues, type Position, type Source } from '../target.ts'
 import { createOnce, Journal, numberText, OWN_FOLDER } from './journal.ts';
 import type { DataFile, JournalRecord } from './record.ts';
 
-/** A feed tries this often to get a record in between those of one that is running. */
+/**
+ * Number of attempts to take over a folder by appending a journal record between those of a feed
+ * that is still running.
+ */
 const TAKEOVER_TRIES = 20;
 const FILES_AT_ONCE = 8;
 
@@ -14,16 +17,17 @@ export function draftsOf(feedName: string): string {
 }
 
 /**
- * One feed's folder of Parquet files. No store can add several files and a cursor in one step, so a
- * write has three:
+ * One feed's folder of Parquet files (a data lake). No store can add several files and a cursor
+ * atomically, so a write uses a write-ahead journal:
  *
- * 1. A record of the journal takes the new cursors together with the finished files. That decides.
- * 2. The files are put in their places, each whole or not at all.
- * 3. A record without files says that this is done, so that a file which its owner has since moved
- *    or merged doesn't come back.
+ * 1. A journal record stores the new cursors together with the finished files. This is the commit
+ *    point.
+ * 2. The files are published under their final names, each atomically.
+ * 3. A record without files marks the write as complete, so that a file that the user has since
+ *    moved or merged is not published again.
  *
- * Whoever opens the folder does the last two steps for the highest record. Readers therefore only
- * ever see files that were decided, under the names that were decided.
+ * Opening the folder redoes steps 2 and 3 for the highest record. Readers therefore see only
+ * committed files, under their committed names.
  */
 export class Lake {
   readonly #store: SharedStore;
@@ -32,7 +36,10 @@ export class Lake {
   #number = 0;
   #record: JournalRecord;
 
-  /** Refuses a folder that is not this feed's, and takes over from whoever wrote to it last. */
+  /**
+   * Opens the folder, fences its previous writer, and completes any unfinished write. Throws if the
+   * folder doesn't belong to this feed.
+   */
   static async open(store: SharedStore, source: Source): Promise<Lake> {
     const lake = new Lake(store, source);
     for (let tries = 0; tries < TAKEOVER_TRIES; tries += 1) {
@@ -63,7 +70,10 @@ export class Lake {
     return this.#record;
   }
 
-  /** Adds a file to each of these folders, and moves some units on to these positions. */
+  /**
+   * Adds one file to each partition folder in `contents`, and atomically advances the units in
+   * `moved` to their new positions.
+   */
   async write(
     contents: ReadonlyMap<string, Uint8Array>,
     moved: ReadonlyMap<number, Position>,
@@ -76,7 +86,8 @@ export class Lake {
       await this.#publish(files);
       if (!(await this.#add([]))) throw this.#superseded();
     } catch (error) {
-      // A later feed clears away this one's drafts. To open anew for that would shut it out in turn.
+      // A later feed deletes this feed's drafts, which can cause such an error. Reopening would
+      // then fence the later feed.
       if (error instanceof FeedError || !(await this.#isOvertaken())) throw error;
       throw this.#superseded();
     }
@@ -95,7 +106,8 @@ export class Lake {
         `${text}: name the folder above it, and this one by --name`,
       );
     }
-    // Files come after the first record, so those that are seen before it is missed are foreign.
+    // List before reading the journal: files come after the first record, so if there is still
+    // none, they are foreign.
     const foreign = (await this.#store.names(this.#feedName)).find(isForReaders);
     const last = await this.#journal.last();
     if (last === null && foreign !== undefined) {

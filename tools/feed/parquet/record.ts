@@ -2,24 +2,32 @@ import { crc32 } from 'node:zlib';
 import { FeedError } from '../error.ts';
 import type { Position, Source } from '../target.ts';
 
-/** The form of records, folders and columns. A release that changes one of them raises this. */
+/**
+ * Format version of the journal records, folders and columns. Raise it when any of them changes.
+ */
 const FORMAT = 1;
-/** The files have the columns of notes. Releases that would miss their erasures refuse this format. */
+/**
+ * Format version of files with columns for transfer notes. Older releases, which would miss the
+ * notes' erasures, refuse it.
+ */
 const FORMAT_NOTES = 2;
 
 export function formatOf({ notes }: Pick<Source, 'notes'>): number {
   return notes === true ? FORMAT_NOTES : FORMAT;
 }
 
-/** A finished Parquet file, with its path in the feed's folder. */
+/** A finished Parquet file, with its path relative to the feed's folder. */
 export interface DataFile {
   readonly path: string;
   readonly bytes: Uint8Array;
 }
 
-/** One step of the journal: how far the feed is once these files are in their places. */
+/**
+ * One record of a Parquet feed's journal: the files to publish, and the positions that the feed has
+ * reached once they are published.
+ */
 export interface JournalRecord extends Pick<Source, 'clusterId' | 'after' | 'notes'> {
-  /** Each opening of the target has a name of its own, so that no two write the same bytes. */
+  /** Random id of this opening of the target, so that no two writers produce identical records. */
   readonly writer: string;
   readonly positions: ReadonlyMap<number, Position>;
   readonly files: readonly DataFile[];
@@ -33,10 +41,16 @@ interface Head {
   readonly files: readonly { path: string; length: number }[];
 }
 
-/** Every release must begin its records so, whatever follows the number. */
+/**
+ * Matches a journal record's first line: format version and CRC-32. Every release must keep the
+ * prefix up to the version, whatever follows it.
+ */
 const FIRST_LINE = /^evenkeel-feed (\d+)\b(?: ([\da-f]+)\n)?/;
 
-/** A record is a line with format and checksum, a line of JSON, and then the bytes of its files. */
+/**
+ * Serializes a journal record: a line with format version and CRC-32, a line of JSON, and then the
+ * bytes of its files.
+ */
 export function encodeRecord(record: JournalRecord): Buffer {
   const { clusterId, after, writer, positions, files } = record;
   const head: Head = {
@@ -55,7 +69,10 @@ export function encodeRecord(record: JournalRecord): Buffer {
   return Buffer.concat([Buffer.from(`evenkeel-feed ${formatOf(record)} ${check}\n`), ...parts]);
 }
 
-/** `name` is the record's in errors. */
+/**
+ * Parses a journal record, and verifies its format version and checksum. `name` identifies the
+ * record in error messages.
+ */
 export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
   const [line = '', format, check = ''] = FIRST_LINE.exec(bytes.toString('latin1', 0, 64)) ?? [];
   const notes = format === `${FORMAT_NOTES}`;

@@ -5,10 +5,13 @@ import { endOf, type OpenTarget, type Run } from '../target.ts';
 import { filesOf } from './files.ts';
 import { draftsOf, Lake } from './lake.ts';
 
-/** Larger batches would give larger files, but the feed holds two of them in memory. Notes halve them. */
+/**
+ * Events per write, halved for a feed with notes. Larger batches would produce larger files, but
+ * the feed holds two batches in memory.
+ */
 const BATCH_EVENTS = 200_000;
 
-/** Waiting doesn't mend these errors of a file system or of S3. */
+/** The feed's error code for each file system or S3 error that a retry would not fix. */
 const FINAL: Readonly<Record<string, FeedErrorCode>> = {
   EACCES: 'access_denied',
   EPERM: 'access_denied',
@@ -23,8 +26,9 @@ const FINAL: Readonly<Record<string, FeedErrorCode>> = {
 };
 
 /**
- * Writes Parquet files by day and ledger into the folder of the feed's name within `place`, which
- * is a folder or s3://BUCKET/PREFIX. Events wait for `gatherMs` at most, so that files are few.
+ * Returns the opener for a Parquet target, which writes files partitioned by day and ledger under
+ * `location`/FEED_NAME. `location` is a folder or s3://BUCKET/PREFIX. Events are batched for up to
+ * `gatherMs`, to keep the number of files low.
  */
 export function parquetTarget(place: string, { gatherMs }: { gatherMs: number }): OpenTarget {
   return async (source) => {
@@ -62,7 +66,10 @@ async function storeAt(place: string, feedName: string, signal: AbortSignal): Pr
   }
 }
 
-/** Turns a failure of the store that will last into a `FeedError`. */
+/**
+ * Converts a permanent failure of the store into a `FeedError`, and returns any other error
+ * unchanged.
+ */
 function named(error: unknown): unknown {
   if (!(error instanceof Error) || !(error.cause instanceof Error)) return error;
   const code = FINAL[(error.cause as NodeJS.ErrnoException).code ?? error.cause.name];

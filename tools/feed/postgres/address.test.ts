@@ -15,7 +15,7 @@ test.each([
   expect(hostsOf(text, env)).toEqual(hosts);
 });
 
-test('the address comes before the variables, and is decoded as libpq does', () => {
+test('the address overrides the environment, and is decoded as libpq does', () => {
   const env = { PGUSER: 'other', PGDATABASE: 'bank', PGSSLMODE: 'disable', PGDATA: '/data' };
   expect(
     parseAddress('postgresql://a%40b:c+%2F:d@db?ssl=true&options=-c%20a=b+c', env),
@@ -41,7 +41,7 @@ test.each([
   expect(parseAddress(`postgres://a@db/bank?${query}`, env).tls.mode).toBe(mode);
 });
 
-test('all hosts are tried within the time of one opening', () => {
+test('all hosts are tried within the timeout for opening the target', () => {
   expect(parseAddress('postgres://a@1,2,3,4,5,6?connect_timeout=0', {}).hostMs).toBe(15_000);
 });
 

@@ -8,21 +8,27 @@ const METHODS = ['none', 'password', 'md5', 'scram-sha-256', 'gss', 'sspi', 'oau
 export type Method = (typeof METHODS)[number];
 
 const DEFAULT_PORT = '5432';
-/** A host gets this long unless `connect_timeout` is given: if it is the only one, and if not. */
+/**
+ * Default connect timeout if the address has a single host. With several hosts, each gets
+ * `HOST_MS`.
+ */
 const ONLY_HOST_MS = 30_000;
 const HOST_MS = 10_000;
-/** All hosts together get this long, so that the last one is tried before the feed gives up. */
+/**
+ * Limit on the connect timeouts of all hosts together, so that the last host is tried before the
+ * feed's own timeout.
+ */
 const ALL_HOSTS_MS_MAX = 90_000;
 
 export interface Host {
-  /** The certificate and the password file have this name. */
+  /** The host name that is matched against the certificate and the password file. */
   readonly name: string;
-  /** A name, an IP address or the folder of a Unix socket. */
+  /** What to connect to: a host name, an IP address or the folder of a Unix socket. */
   readonly dial: string;
   readonly port: number;
 }
 
-/** What an address and the variables say together. */
+/** Connection settings for PostgreSQL, from a libpq URI and the `PG…` environment variables. */
 export interface PostgresAddress {
   readonly hosts: readonly Host[];
   readonly isShuffled: boolean;
@@ -31,17 +37,23 @@ export interface PostgresAddress {
   readonly database: string;
   readonly password: string | undefined;
   readonly passfile: string | undefined;
-  /** The server may ask for these. */
+  /** Authentication methods that the server is allowed to request (`require_auth`). */
   readonly methods: readonly Method[];
   readonly channelBinding: 'prefer' | 'require' | 'disable';
   readonly tls: TlsSettings;
   readonly applicationName: string | undefined;
   readonly serverOptions: string | undefined;
-  /** This is 0 for the system's time, and null for no keep-alive. */
+  /**
+   * Idle time before TCP keepalive probes. 0 means the system's default, and null disables
+   * keepalive.
+   */
   readonly keepAliveMs: number | null;
 }
 
-/** Throws `unknown_target` for whatever the feed would not do as libpq does. */
+/**
+ * Parses a libpq connection URI, with defaults from `env`. Throws `unknown_target` for any setting
+ * that the feed can't honour as libpq would.
+ */
 export function parseAddress(text: string, env: Environment): PostgresAddress {
   const options = optionsOf(text, env);
   const hosts = hostsOf(options);
@@ -49,7 +61,7 @@ export function parseAddress(text: string, env: Environment): PostgresAddress {
   const channelBinding = oneOf(options, 'channel_binding', ['prefer', 'require', 'disable']);
   if (channelBinding === 'require' && tls.mode === 'disable')
     refuse('channel_binding=require needs TLS, and sslmode is disable');
-  // The feed takes only a server that it can write to, which meets each of these.
+  // The feed only accepts a writable server, which satisfies each of these values.
   oneOf(options, 'target_session_attrs', ['any', 'read-write', 'primary']);
   oneOf(options, 'gssencmode', ['prefer', 'disable']);
   oneOf(options, 'client_encoding', ['UTF8', 'utf8', 'UTF-8', 'utf-8', 'auto']);
@@ -90,14 +102,20 @@ function hostsOf({ host, hostaddr, port }: Options): Host[] {
   });
 }
 
-/** For libpq 0 or less means no limit. */
+/**
+ * Returns the connect timeout per host, given `connect_timeout` in `seconds`. As in libpq, 0 or
+ * less means no limit, but all hosts together never get more than `ALL_HOSTS_MS_MAX`.
+ */
 function hostMsOf(seconds: number | null, hosts: number): number {
   const usual = hosts === 1 ? ONLY_HOST_MS : HOST_MS;
   const asked = seconds === null ? usual : seconds > 0 ? seconds * 1_000 : Infinity;
   return Math.min(asked, ALL_HOSTS_MS_MAX / hosts);
 }
 
-/** The list names the methods that are allowed, or each with "!" those that are not. */
+/**
+ * Parses `require_auth`: a list of the allowed authentication methods or, each prefixed with "!",
+ * of the forbidden ones.
+ */
 function methodsOf(text: string | undefined): readonly Method[] {
   if (!text) return METHODS;
   const isNegated = text.startsWith('!');

@@ -10,11 +10,14 @@ import { readTls, type TlsFor } from './tls.ts';
 
 export interface Login {
   readonly address: PostgresAddress;
-  /** The server lists the connection under this name, unless the address has one. */
+  /** The connection's `application_name`, unless the address sets one. */
   readonly name: string;
-  /** This comes before any password of the address or the variables. */
+  /** A password that overrides any from the address or the environment. */
   readonly password: string | undefined;
-  /** Is told of each connection without TLS or without a check of the server's name. */
+  /**
+   * Called for each connection that falls back to plaintext, or whose TLS doesn't verify the
+   * server's name.
+   */
   readonly onWarning: (text: string) => void;
 }
 
@@ -28,8 +31,8 @@ const FIELD = String.raw`((?:\\.|[^\\:])*)`;
 const LINE = new RegExp(`^(?!#)${Array(5).fill(FIELD).join(':')}`);
 
 /**
- * Logs in at the first host that takes writes. As in libpq, a host that is away is passed over, and
- * one that refuses the login ends the search.
+ * Connects to the first host that accepts writes. As in libpq, an unreachable host is skipped, and
+ * a refused login ends the search.
  */
 export async function connect(login: Login): Promise<pg.Client> {
   const { hosts, isShuffled, tls } = login.address;
@@ -52,8 +55,9 @@ export async function connect(login: Login): Promise<pg.Client> {
 }
 
 /**
- * `prefer` and `allow` try both ways. libpq goes on in plaintext also after a bad certificate or a
- * wrong password. This does so only if the server has no TLS, or its rules refuse it.
+ * Connects to one host according to `sslmode`. `prefer` and `allow` try both TLS and plaintext, but
+ * the second only if the server has no TLS or its rules refuse the first. libpq would also fall
+ * back to plaintext after a bad certificate or a wrong password.
  */
 async function connectTo(host: Host, login: Login, tlsFor: TlsFor): Promise<pg.Client> {
   const { tls, hostMs } = login.address;
@@ -69,7 +73,7 @@ async function connectTo(host: Host, login: Login, tlsFor: TlsFor): Promise<pg.C
   };
   const secure = async () => {
     const client = await logIn(host, login, tlsFor(host.name), late);
-    // With channel binding the server proves who it is by the password.
+    // With channel binding, the server proves its identity through the password.
     if (tls.mode !== 'verify-full' && login.address.channelBinding !== 'require')
       warn(
         `may be another server: sslmode=${tls.mode} does not check its name, as verify-full does`,
@@ -109,7 +113,7 @@ async function logIn(
     keepAliveInitialDelayMillis: address.keepAliveMs ?? 0,
   } satisfies pg.ClientConfig;
   const client = new pg.Client(config);
-  // A connection that breaks between two writes lets the next one fail.
+  // If the connection breaks between two writes, the next write fails.
   client.on('error', () => {});
   const { promise: stopped, reject } = Promise.withResolvers<never>();
   const stop = (error: Error) => {
@@ -147,8 +151,9 @@ function passwordOf(address: PostgresAddress, host: Host): string {
 }
 
 /**
- * The client's parser throws at a message that it doesn't know, such as a demand for Kerberos. It
- * runs in a handler of the socket, where that would end the process.
+ * Routes exceptions from the `pg` message parser to `stop`. The parser throws on a message that it
+ * doesn't know, such as a request for Kerberos, inside a socket handler, which would crash the
+ * process.
  */
 function guardParser(client: pg.Client, stop: (error: Error) => void): void {
   const connection = client.connection as pg.Connection & {
@@ -169,8 +174,9 @@ function guardParser(client: pg.Client, stop: (error: Error) => void): void {
 }
 
 /**
- * The client answers whatever a server asks for, and believes one that ends SCRAM without its proof.
- * This sees each message first, and so stops a login before a password is sent.
+ * Enforces `require_auth`, `channel_binding` and the server's SCRAM proof, by inspecting each
+ * message before `pg` does, so that a login is stopped before a password is sent. By itself `pg`
+ * answers any authentication request, and trusts a server that ends SCRAM without its proof.
  */
 function guardLogin(
   { connection }: pg.Client,
@@ -204,8 +210,8 @@ function guardLogin(
 }
 
 /**
- * Gives the password of the first line of libpq's password file that matches, as in
- * `HOST:PORT:DATABASE:USER:PASSWORD`. Throws if others may read the file.
+ * Returns the password of the first matching `HOST:PORT:DATABASE:USER:PASSWORD` line in libpq's
+ * password file. Throws if anyone but the owner has access to the file.
  */
 function passwordInPassfile(
   { passfile, database, user }: PostgresAddress,

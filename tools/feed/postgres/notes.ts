@@ -3,8 +3,9 @@ import { noteColumnsOf } from '../note-columns.ts';
 import type { Run } from '../target.ts';
 
 /**
- * This part of a write stores the notes that `notesJson` gives as the parameter. An erasure leaves a
- * row, because the other side of its transfer may have been read before it, and be written after it.
+ * Returns the SQL that upserts transfer notes, given as `notesJson` in the parameter numbered
+ * `parameter`. An erasure leaves a tombstone row, because the other unit's side of the transfer may
+ * have been read before the erasure and be written after it.
  */
 export function notesStatement(schema: string, parameter: number): string {
   return `
@@ -21,7 +22,10 @@ export function notesStatement(schema: string, parameter: number): string {
     where excluded.erased or stored.erased`;
 }
 
-/** One statement may change a row only once, so each note is given once, and erased if any copy is. */
+/**
+ * Returns the transfer notes in `runs` as a JSON array. Each note appears once, because one
+ * statement may change a row only once, and is erased if any of its occurrences is.
+ */
 export function notesJson(runs: readonly Run[]): string {
   const notes = new Map<
     string,

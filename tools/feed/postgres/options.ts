@@ -2,7 +2,10 @@ import { FeedError } from '../error.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The options of libpq that the feed knows, each with the variable that gives its default. */
+/**
+ * The libpq options that the feed supports, each with the environment variable for its default, or
+ * null if it has none.
+ */
 const VARIABLES = {
   host: 'PGHOST',
   hostaddr: 'PGHOSTADDR',
@@ -42,23 +45,24 @@ export type OptionName = keyof typeof VARIABLES;
 export type Options = Readonly<Partial<Record<OptionName, string>>>;
 
 /**
- * Variables with these names say where to connect, or how safely, so an unknown one is refused.
- * Others, such as PGDATA and PGTZ, mean nothing to the feed.
+ * Matches environment variables that affect where or how securely libpq connects. An unsupported
+ * one is refused. Other variables, such as PGDATA and PGTZ, are ignored.
  */
 const OF_CONNECTIONS =
   /^PG(SSL|GSS|KRB|REQUIRE|CHANNEL|TARGET|OAUTH|(MIN|MAX)PROTOCOL|(SERVICE|REPLICATION|BINARY)$)/;
 
 /**
- * A wrong sign between two options would make the second a part of the first one's value. Passwords
- * may end in "=", and the server's settings are written with it.
+ * Matches one NAME=VALUE option. A value may not contain "=", so that a wrong separator can't hide
+ * the next option in it. Exceptions: a value may end in "=", as passwords do, and `options` may
+ * contain it.
  */
 const PAIR = /^([^=]+)=([^=]*=*|(?<=^options=)[^?;]*)$/s;
 
 const FORM = 'postgres://[USER@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?OPTION=VALUE&...]';
 
 /**
- * Reads an address as libpq does, and adds the variables for the options that it lacks. No refusal
- * repeats a part of the address that could be a password.
+ * Parses a connection URI as libpq does, and fills in missing options from the environment. No
+ * error message repeats a part of the URI that could be a password.
  */
 export function optionsOf(address: string, env: Environment): Options {
   const options: Partial<Record<OptionName, string>> = {};
@@ -80,7 +84,8 @@ export function optionsOf(address: string, env: Environment): Options {
         `"${name}" is not an option of the feed. The options are ${Object.keys(VARIABLES).join(', ')}`,
       );
   }
-  // libpq would go on in plaintext with these, where the address has plainly asked for TLS.
+  // libpq would fall back to plaintext with these options, although the address clearly asks for
+  // TLS.
   if (!has('sslmode')) {
     if (has('sslrootcert') && mayBePlain(options)) options.sslmode = 'verify-full';
     else if (has('sslcert', 'sslkey', 'sslcrl', 'sslcrldir')) requireTls(options);
@@ -92,7 +97,7 @@ function mayBePlain({ sslmode = 'prefer' }: Options): boolean {
   return ['disable', 'allow', 'prefer'].includes(sslmode);
 }
 
-/** Never lowers a mode that checks the server. */
+/** Raises `sslmode` to `require` if it would allow plaintext. A stricter mode is kept. */
 function requireTls(options: Partial<Record<OptionName, string>>): void {
   if (mayBePlain(options)) options.sslmode = 'require';
 }
@@ -103,7 +108,7 @@ export function refuse(problem: string, cause?: unknown): never {
   });
 }
 
-/** Gives the value of an option, which must be one of `values`. The first is the default. */
+/** Returns the value of an option, which must be one of `values`. The first is the default. */
 export function oneOf<const T extends string>(
   options: Options,
   name: OptionName,
@@ -127,7 +132,10 @@ function titleOf(name: OptionName): string {
   return VARIABLES[name] === null ? name : `${name} (or ${VARIABLES[name]})`;
 }
 
-/** `URL` knows no list of hosts, and takes a plus sign for a space. */
+/**
+ * Splits a connection URI into decoded options. `URL` can't be used, because it can't parse a list
+ * of hosts and decodes "+" as a space.
+ */
 function pairsOf(address: string): [name: string, value: string][] {
   const parts = /^postgres(?:ql)?:\/\/(?:([^/?]*)@)?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(
     address,

@@ -2,12 +2,21 @@ import pg from 'pg';
 import { FeedError } from '../error.ts';
 import { otherForm } from './tables.ts';
 
-/** These are the SQLSTATEs of a refused login, a missing database, right or name for the schema. */
+/**
+ * Matches the SQLSTATEs of a refused login, a missing database, a missing privilege, or a reserved
+ * schema name.
+ */
 const DENIED = /^(28...|3D000|42501|42939)$/;
 const BROKEN_CONSTRAINT = /^23...$/;
-/** At a login these tell of an unknown, fixed or wrong setting in `options`. */
+/**
+ * Matches the SQLSTATEs that, during login, mean an unknown, unchangeable or invalid setting in
+ * `options`.
+ */
 const BAD_SETTING = /^(42704|42601|55P02|22023)$/;
-/** PgBouncer gives this state to all its errors, also to those that pass, so its words decide. */
+/**
+ * The SQLSTATE that PgBouncer uses for all its errors, including transient ones, so they are
+ * classified by their message.
+ */
 const POOLER = '08P01';
 const POOLER_DENIED =
   /authentication failed|no such (database|user)|login rejected|no authentication method|SSL required|wrong password type|(database|role) ".*" does not exist|no pg_hba\.conf entry|not permitted to log in/;
@@ -17,7 +26,10 @@ const BAD_TLS =
 const UNKNOWN_METHOD = /^Unknown authenticationOk message type/;
 const NO_TLS = 'The server does not support SSL connections';
 
-/** Makes those errors final that another try would only repeat. */
+/**
+ * Converts a PostgreSQL error that a retry would only repeat into a `FeedError`, and returns any
+ * other error unchanged.
+ */
 export function explained(error: unknown): unknown {
   if (!(error instanceof pg.DatabaseError)) return error;
   const { code = '', message } = error;
@@ -27,7 +39,10 @@ export function explained(error: unknown): unknown {
   return isDenied ? denied(message, error) : error;
 }
 
-/** Does the same for the errors of a login. */
+/**
+ * Converts a permanent failure of a PostgreSQL login (TLS, settings or authentication) into a
+ * `FeedError`, and returns any other error unchanged.
+ */
 export function explainedAtLogin(error: Error): Error {
   const { code = '', message } = error as NodeJS.ErrnoException;
   if (message === NO_TLS || BAD_TLS.test(code)) {
@@ -43,11 +58,11 @@ export function explainedAtLogin(error: Error): Error {
       'PostgreSQL asks for a login that the feed lacks, such as Kerberos: give its user scram-sha-256 or cert in pg_hba.conf';
     return new FeedError('access_denied', text, { cause: error });
   }
-  // The client itself refuses a server that can't prove that it knows the password.
+  // `pg` itself refuses a server that can't prove that it knows the password.
   return message.startsWith('SASL: ') ? denied(message, error) : (explained(error) as Error);
 }
 
-/** Tells whether the server may take with TLS what it has refused without, or the other way round. */
+/** Whether a login that was refused without TLS might succeed with it, or the reverse. */
 export function mayTakeOtherWay(error: Error): boolean {
   const { code, message } = error as NodeJS.ErrnoException;
   return message === NO_TLS || code === '28000' || (code === POOLER && message === 'SSL required');

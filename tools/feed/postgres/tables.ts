@@ -2,9 +2,15 @@ import type { Client } from 'pg';
 import { FeedError } from '../error.ts';
 import { COLUMNS, type ColumnType } from '../row.ts';
 
-/** The number changes whenever a release changes the tables or what their columns mean. */
+/**
+ * Format version of the feed's tables. Raise it when the tables or the meaning of their columns
+ * change.
+ */
 export const FORMAT = 1;
-/** The schema has the table `notes` too. Releases that would miss erasures refuse this format. */
+/**
+ * Format version of a schema that also has the table `notes`. Older releases, which would miss the
+ * notes' erasures, refuse it.
+ */
 export const FORMAT_NOTES = 2;
 
 export const SQL_TYPES: Readonly<Record<ColumnType, string>> = {
@@ -17,7 +23,10 @@ export const SQL_TYPES: Readonly<Record<ColumnType, string>> = {
   text: 'text',
 };
 
-/** The type is written as PostgreSQL itself writes it. */
+/**
+ * A column definition. `type` is spelled as PostgreSQL's `format_type` prints it, so that it can be
+ * compared with the catalog.
+ */
 type Definition = readonly [name: string, type: string, more?: string];
 
 const NOT_NULL = 'not null';
@@ -48,7 +57,10 @@ const TABLES: Readonly<Record<string, readonly Definition[]>> = {
   ],
 };
 
-/** `timestamp` is the transfer's own, which both rows of a transfer between units share. */
+/**
+ * Columns of the table of transfer notes. `timestamp` is the transfer's own, which both rows of a
+ * transfer between units share.
+ */
 const NOTES: readonly Definition[] = [
   ['id', SQL_TYPES.id, NOT_NULL],
   ['timestamp', 'bigint', NOT_NULL],
@@ -61,7 +73,10 @@ const NOTES: readonly Definition[] = [
   ['value_day', 'date'],
 ];
 
-/** Reports read these. The feed doesn't, so their owner may change them. */
+/**
+ * Returns the SQL of the reporting views, by name. The feed never reads them, so the database's
+ * owner may change them.
+ */
 function viewsIn(schema: string): Record<string, string> {
   const postings = (side: 'debit' | 'credit', other: string, amounts: string) => `
     select unit, sequence, "timestamp", booked_at, kind, id as transfer_id, ledger, code,
@@ -73,7 +88,7 @@ function viewsIn(schema: string): Record<string, string> {
   return {
     postings: `${postings('debit', 'credit', 'debited, 0::numeric as credited')}
       union all ${postings('credit', 'debit', '0::numeric as debited, credited')}`,
-    // A spread account is created in every unit.
+    // A spread (sharded) account is created in every unit, hence the `distinct`.
     accounts: `
       select distinct on (id) id, ledger, code, flags, user_data_128, user_data_64, user_data_32,
         "timestamp", booked_at as created_at
@@ -82,8 +97,8 @@ function viewsIn(schema: string): Record<string, string> {
 }
 
 /**
- * Makes the tables if there are none of them, and otherwise refuses any that this release would not
- * have made. Call it within a transaction.
+ * Creates the feed's tables in schema `name` if none of them exists. Otherwise throws unless they
+ * are as this release would create them. Call it within a transaction.
  */
 export async function ensureTables(client: Client, name: string): Promise<'made' | 'found'> {
   const schema = client.escapeIdentifier(name);
@@ -92,7 +107,7 @@ export async function ensureTables(client: Client, name: string): Promise<'made'
     await makeTables(client, name);
     return 'made';
   }
-  // The tables of another release may differ in anything but this column.
+  // Check the format first: another release's tables may differ in anything except this column.
   if (found.get('feed_state')?.get('format') === 'integer') {
     const { rows } = await client.query(`select format from ${schema}.feed_state`);
     const other = rows.find(({ format }) => format !== FORMAT && format !== FORMAT_NOTES);
@@ -103,7 +118,7 @@ export async function ensureTables(client: Client, name: string): Promise<'made'
       );
     }
   }
-  // A table that is there says more than one that is missing.
+  // Check existing tables first, because a mismatch is more informative than a missing table.
   const tables = Object.keys(TABLES).sort((a, b) => Number(found.has(b)) - Number(found.has(a)));
   for (const table of tables) {
     const problem = problemOf(TABLES[table]!, found.get(table));
@@ -112,7 +127,10 @@ export async function ensureTables(client: Client, name: string): Promise<'made'
   return 'found';
 }
 
-/** Makes the table of notes unless it is there, and checks it otherwise. Call it within a transaction. */
+/**
+ * Creates the table of transfer notes, or validates it if it exists or should exist (`hadNotes`).
+ * Call it within a transaction.
+ */
 export async function ensureNotes(client: Client, name: string, hadNotes: boolean): Promise<void> {
   const schema = client.escapeIdentifier(name);
   const found = (await relationsIn(client, name, ['notes'])).get('notes');
@@ -120,7 +138,7 @@ export async function ensureNotes(client: Client, name: string, hadNotes: boolea
     await client.query(
       `create table ${schema}.notes (${listOf(NOTES)}, primary key (id, "timestamp"))`,
     );
-    // ANALYZE would copy texts to pg_statistic, where no erasure reaches them.
+    // ANALYZE would copy texts into pg_statistic, where no erasure reaches them.
     const unsampled = NOTES.filter(([, type]) => type === 'text' || type === 'jsonb').map(
       ([column]) => `alter "${column}" set statistics 0`,
     );
@@ -155,7 +173,10 @@ function problemOf(
   return more === undefined ? null : `has a column ${more} that the feed doesn't know`;
 }
 
-/** Gives the types of the columns of those relations that exist. */
+/**
+ * Returns the column types, by relation and column name, of those relations among `names` that
+ * exist.
+ */
 async function relationsIn(client: Client, schema: string, names: readonly string[]) {
   const { rows } = await client.query<{ relation: string; name: string; type: string }>(
     `select relname as relation, attname as name, format_type(atttypid, atttypmod) as type
@@ -172,7 +193,8 @@ async function relationsIn(client: Client, schema: string, names: readonly strin
 
 async function makeTables(client: Client, name: string): Promise<void> {
   const schema = client.escapeIdentifier(name);
-  // `if not exists` would ask for the right to make schemas, even if an administrator has made it.
+  // `if not exists` would need the privilege to create schemas, even if an administrator has
+  // already created this one.
   const known = await client.query('select from pg_namespace where nspname = $1', [name]);
   const statements = known.rowCount === 0 ? [`create schema ${schema}`] : [];
   for (const [table, columns] of Object.entries(TABLES)) {
@@ -180,7 +202,7 @@ async function makeTables(client: Client, name: string): Promise<void> {
   }
   statements.push(
     `alter table ${schema}.events add primary key (unit, sequence)`,
-    // Rows lie roughly in the order of time, so this index is tiny and costs writes nothing.
+    // Rows arrive roughly in time order, so a BRIN index is tiny and barely slows writes.
     `create index on ${schema}.events using brin (booked_at)`,
     ...Object.entries(viewsIn(schema)).map(
       ([view, as]) => `create view ${schema}.${view} as ${as}`,

@@ -24,18 +24,24 @@ const BATCH_EVENTS = 10_000;
 const GATHER_MS = 200;
 
 export interface PostgresOptions {
-  /** libpq's variables are taken from here. */
+  /** Source of libpq's `PG…` variables. The default is `process.env`. */
   readonly env?: Environment;
-  /** Gives the password anew at each opening. */
+  /**
+   * Returns the password. It is called at each open of the target, so the password can be rotated.
+   */
   readonly password?: (() => string) | undefined;
   readonly onWarning?: Login['onWarning'];
 }
 
-/** Writes events and positions into tables of the schema that has the feed's name. */
+/**
+ * Returns the opener for a PostgreSQL target at the connection URI `text`. Events and positions go
+ * into tables of a schema named after the feed.
+ */
 export function postgresTarget(text: string, options: PostgresOptions = {}): OpenTarget {
   const { env = process.env, password, onWarning = () => {} } = options;
   const address = parseAddress(text, env);
-  // Later a file that can't be read may be one that is being renewed, and the feed tries again.
+  // Fail now if a TLS file is unreadable. Later such a failure is retried, because the file may be
+  // in the middle of a renewal.
   try {
     readTls(address.tls);
   } catch (error) {
@@ -58,8 +64,9 @@ interface Taken extends Pick<Target, 'positions' | 'after'> {
 }
 
 /**
- * The lock on the row of `feed_state` waits for a write that an earlier feed has left running, so
- * the positions that are read after it are the last that this feed can ever have stored.
+ * Creates or validates the tables, fences earlier feeds by storing a new owner id, and returns the
+ * stored positions. Locking the row of `feed_state` waits for any write that an earlier feed left
+ * running, so the positions read afterwards are final.
  */
 async function takeOver(client: pg.Client, source: Source): Promise<Taken> {
   const { clusterId, feedName } = source;
@@ -145,7 +152,11 @@ class PostgresTarget implements Target {
     return this.#client.end();
   }
 
-  /** A pool of connections may hide that a standby without the last writes has taken over. */
+  /**
+   * Returns the reason why a write's fence didn't match: a later feed has taken over, or the
+   * database has lost writes. A connection pool can hide a failover to a standby that lacks the
+   * last writes.
+   */
   async #whyRefused(): Promise<Error> {
     const schema = this.#client.escapeIdentifier(this.#name);
     const [state] = (await this.#client.query(`select owner from ${schema}.feed_state`)).rows;
@@ -159,8 +170,9 @@ class PostgresTarget implements Target {
 }
 
 /**
- * One statement is one transaction and one round trip, and a feed that freezes holds no lock. It
- * gives no row and changes nothing unless the tables are this feed's, and as it has left them.
+ * Returns the SQL that stores a batch of events and its positions. A single statement is one
+ * transaction and one round trip, so a frozen feed holds no lock. It changes nothing and returns no
+ * row unless `feed_state` has this feed's owner id and write count (fencing).
  */
 function writeStatement(schema: string, hasNotes: boolean): string {
   const names = COLUMNS.map(({ name }) => `"${name}"`);
@@ -182,7 +194,10 @@ function writeStatement(schema: string, hasNotes: boolean): string {
     table fence`;
 }
 
-/** Gives each column as the text of an array. No value needs quotes, and `null` is SQL's word too. */
+/**
+ * Returns each column of the rows as a PostgreSQL array literal. No value needs quoting, and
+ * JavaScript's `null` is also SQL's spelling.
+ */
 function columnArrays(runs: readonly Run[]): string[] {
   const rows = runs.flatMap(({ unit, events }) =>
     events.filter(({ kind }) => kind !== 'note_erased').map((event) => rowOf(unit, event)),
@@ -190,7 +205,7 @@ function columnArrays(runs: readonly Run[]): string[] {
   return COLUMNS.map(({ name }) => {
     const texts = rows.map((row) => {
       const value = row[name];
-      // Most values are zero, and a bigint is slow to write.
+      // Most values are 0, and converting a bigint to text is slow.
       return value === 0n ? '0' : `${value}`;
     });
     return `{${texts.join(',')}}`;

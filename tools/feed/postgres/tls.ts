@@ -14,7 +14,7 @@ import { readSmallFile } from '../../../server/system/text/text-file.ts';
 import { type Environment, type Options, oneOf, refuse } from './options.ts';
 
 const MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;
-/** The revocation list of a large CA has tens of megabytes. */
+/** Size limit of a TLS file. The revocation list of a large CA has tens of megabytes. */
 const FILE_BYTES_MAX = 64 * 2 ** 20;
 const VERSIONS = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;
 
@@ -28,11 +28,11 @@ export interface TlsSettings {
     Options,
     'sslrootcert' | 'sslcrl' | 'sslcrldir' | 'sslcert' | 'sslkey' | 'sslpassword'
   >;
-  /** Files that are not named are looked for here. */
+  /** Folder (`~/.postgresql`) in which TLS files are looked for if no option names them. */
   readonly folder: string | undefined;
 }
 
-/** Gives the options of a TLS connection to the host of this name. */
+/** Returns the options for a TLS connection to the host `name`. */
 export type TlsFor = (name: string) => ConnectionOptions;
 
 export function tlsSettingsOf(given: Options, env: Environment): TlsSettings {
@@ -42,7 +42,8 @@ export function tlsSettingsOf(given: Options, env: Environment): TlsSettings {
     ...given,
   };
   const mode = oneOf(options, 'sslmode', MODES);
-  // Anybody can get a certificate from a public CA, so only its name proves something.
+  // Anybody can get a certificate from a public CA, so it proves nothing unless its name is
+  // checked.
   if (isSystem && mode !== 'verify-full') refuse('sslrootcert=system needs sslmode=verify-full');
   const negotiation = oneOf(options, 'sslnegotiation', ['postgres', 'direct']);
   if (negotiation === 'direct' && ['disable', 'allow', 'prefer'].includes(mode))
@@ -72,8 +73,8 @@ function versionOf(
 }
 
 /**
- * Reads the files as they are now. libpq goes on without a file that is named and missing. This
- * throws, since a check that was asked for would not be made.
+ * Reads the current TLS files, and returns a factory of connection options. Unlike libpq, it throws
+ * if a named file is missing, because a requested check would be skipped.
  */
 export function readTls(settings: TlsSettings): TlsFor {
   const { mode, files, folder, showsCertificate, minVersion, maxVersion } = settings;
@@ -97,7 +98,7 @@ export function readTls(settings: TlsSettings): TlsFor {
     minVersion,
     maxVersion,
     ...(isVerified && { ca: authoritiesOf(root) }),
-    // Node reads only the first list of a text.
+    // Node reads only the first CRL in a string.
     crl: crls.flatMap((file) => blocksIn(file, 'X509 CRL')),
     ...(cert !== undefined && {
       cert: blocksIn(cert, 'CERTIFICATE').join('\n'),
@@ -119,7 +120,10 @@ function authoritiesOf(root: string | undefined): string[] {
   return [...getCACertificates('system'), ...getCACertificates('default')];
 }
 
-/** `openssl rehash` gives the lists these names. */
+/**
+ * Returns the paths of the revocation lists in `folder`, recognized by the names that `openssl
+ * rehash` gives them. Throws if there are none.
+ */
 function crlsIn(folder: string): string[] {
   const names = readdirSync(folder).filter((name) => /^[\da-f]{8}\.r\d+$/.test(name));
   if (names.length === 0) throw new Error(`${folder} has no CRL: run 'openssl rehash' on it`);
@@ -141,7 +145,10 @@ function read(file: string): Buffer {
   }
 }
 
-/** Unlike Node, libpq also takes an IP address as a DNS name, and as the common name. */
+/**
+ * Returns an error unless the certificate matches the host `name`. Like libpq and unlike Node, it
+ * also accepts an IP address given as a DNS name or as the common name.
+ */
 function wrongName(name: string, shown: PeerCertificate): Error | undefined {
   if (isIP(name) !== 0) {
     const subject = shown.subjectaltname?.includes('IP Address:') ? 'never' : 'always';

@@ -6,7 +6,7 @@ import {
   TransferFlag,
 } from '../../../client/index.ts';
 
-/** Writes a cursor as servers do, without its check. */
+/** Builds a cursor in the servers' format, without its checksum. */
 export function cursorOf(unit: number, account: bigint, row: bigint): Uint8Array {
   const cursor = Buffer.alloc(19);
   cursor[0] = 1;

@@ -12,21 +12,21 @@ import { transferAt } from './events.ts';
 
 export const BATCH_EVENTS = 8;
 const CAUGHT_UP_MS = 1_000;
-/** The client gives up on a cluster that is away for this long. */
+/** Time after which the fake client gives up on an unavailable cluster. */
 const RETRY_WINDOW_MS = 10_000;
 
-/** A cluster in memory, as its client shows it. */
+/** An in-memory fake of a cluster, as a feed sees it through the client. */
 export class FakeCluster implements Cluster {
   clusterId = 'first';
   readonly formers: { clusterId: string; keptThrough: string[] }[] = [];
   isAway = false;
-  /** Every watch is refused with this. */
+  /** If set, the error with which every watch is refused. */
   refusal: Error | null = null;
   /** Events up to this timestamp are archived. */
   horizon = 0n;
-  /** The events of unit 1 come first. */
+  /** Each unit's events. Index 0 is unit 1. */
   readonly events: LedgerEvent[][];
-  /** These count the events that were given out, and the streams that were open at a time. */
+  /** Number of events delivered so far. */
   given = 0;
   streamsMax = 0;
   streams = 0;
@@ -46,7 +46,7 @@ export class FakeCluster implements Cluster {
     this.#news.ring();
   }
 
-  /** The successor keeps this many events of each unit. */
+  /** Imitates a disaster promotion that keeps the first `kept` events of each unit. */
   promote(kept: number): void {
     for (const events of this.events) events.splice(kept);
     const keptThrough = this.events.map((events) => `${events.at(-1)!.timestamp}`);

@@ -2,13 +2,13 @@ import { FeedError } from '../error.ts';
 import type { FedEvent, OpenTarget, Position, Run, Source } from '../target.ts';
 
 export const STORE_BATCH_EVENTS = 50;
-/** A late call takes effect after this time, when the feed has long given up on it. */
+/** Delay after which a 'late' call takes effect, long after the feed's timeout. */
 export const LATE_MS = 300_000;
 
-/** With `unanswered` a call takes effect, and fails all the same. */
+/** How a call to the fake target behaves. An `unanswered` call takes effect, but still fails. */
 export type Fate = 'works' | 'fails' | 'unanswered' | 'late' | 'hangs';
 
-/** What a target keeps, in memory, with calls that go as `fate` says. */
+/** An in-memory feed target, whose calls succeed or fail as `fate` decides. */
 export class FakeStore {
   readonly events = new Map<number, FedEvent[]>();
   fate: (call: 'open' | 'write' | 'close') => Fate = () => 'works';
