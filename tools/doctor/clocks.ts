@@ -7,8 +7,9 @@ import { type Finding, fail, ok, orOk, warn } from './finding.ts';
 const SYNCHRONISE = 'check that NTP synchronizes the clocks on all machines';
 
 /**
- * Running servers measure their clocks against each other to the millisecond. A machine whose
- * server does not run has only the dates of their answers, which tell whole seconds.
+ * Checks for clock skew. Running servers measure their clocks against each other to the
+ * millisecond. If this machine's server is not running, only the dates of the other servers'
+ * responses can be compared, which are in whole seconds.
  */
 export function clockFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
   const answers = answersOf(config, visits);

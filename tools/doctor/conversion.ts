@@ -9,7 +9,10 @@ import type { ServerConfig } from '../../server/system/config/config.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 import { bytesText, durationText } from './forecast.ts';
 
-/** Tells whether the next start converts the books. An earlier release may be running on them. */
+/**
+ * Reports whether the next start will convert the SQLite books to a newer format, and the time and
+ * disk space that this takes. An earlier release may still be running on the files.
+ */
 export function conversionFinding({ dataDir, units, server }: ServerConfig): Finding {
   const files = Array.from({ length: units }, (_, i) => booksFile(join(dataDir, 'books'), i + 1));
   try {
@@ -24,7 +27,8 @@ export function conversionFinding({ dataDir, units, server }: ServerConfig): Fin
         : fail('conversion', lack, `free some space, or ${replaceHint(server)}`);
     return { ...finding, seconds };
   } catch (error) {
-    // A file that a server is writing may look corrupt to this reader, but its schema stays the same.
+    // A file that a server is writing may look corrupt to this reader, so that is only a warning.
+    // Its schema doesn't change, so an added object is a real failure.
     if (error instanceof EvenkeelError && error.cause instanceof AddedObject)
       return fail('conversion', error.message, `drop what was added, or ${replaceHint(server)}`);
     return warn('conversion', reasonOf(error), "try again, or run 'evenkeel verify-books' on it");

@@ -15,13 +15,19 @@ const RENEW =
   "install a new certificate and key, for example from 'evenkeel cert server' (docs/operate/security.md)";
 
 interface Credentials {
-  /** This is null without TLS, and if no other server would take the certificate. */
+  /**
+   * The server's TLS credentials. Null without TLS, or if other servers would reject the
+   * certificate.
+   */
   readonly tls: ServerTls | null;
   readonly keys: AuditKeys | null;
   readonly findings: Finding[];
 }
 
-/** Opens certificates, the audit secret and the keys of tokens, each as a server does at its start. */
+/**
+ * Loads the certificates, the audit secret and the token verification keys as a server does at
+ * startup, and reports what fails.
+ */
 export async function checkCredentials(config: ServerConfig): Promise<Credentials> {
   const { audit, access } = config;
   const findings: Finding[] = [];
@@ -53,7 +59,10 @@ export async function checkCredentials(config: ServerConfig): Promise<Credential
   return { tls: tls?.state.filesProblem === '' ? tls : null, keys, findings };
 }
 
-/** A server starts while its provider is away, so that is no failure. */
+/**
+ * Checks that a token issuer's keys can be fetched. A problem is only a warning, because a server
+ * starts even while its identity provider is down.
+ */
 async function keysFinding({ issuer, keys }: Tokens): Promise<Finding> {
   await keys.look();
   return keys.problem === ''
@@ -75,7 +84,10 @@ function certificateFinding({ state }: ServerTls): Finding {
     : ok('certificates', `the pair matches, leads to the CA, and is valid until ${until}`);
 }
 
-/** Servers look for `certName`, which opening the files has checked. Clients look for the host. */
+/**
+ * Checks that the certificate names the host that clients connect to. Servers verify `certName`
+ * instead, which was checked when the files were loaded.
+ */
 function nameFinding(config: ServerConfig, { credentials }: ServerTls): Finding {
   const row = config.servers.find(({ id }) => id === config.server)!;
   const { host } = hostAndPort(row.address);

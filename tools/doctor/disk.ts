@@ -12,11 +12,14 @@ import {
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 
 const MIB = 1 << 20;
-/** These are the numbers by which Linux tells NFS, SMB and CIFS. */
+/** Linux's `statfs` type numbers of NFS, SMB and CIFS. */
 const NETWORK_FILE_SYSTEMS = [0x6969, 0xfe534d42, 0xff534d42];
 const { R_OK, W_OK, X_OK } = constants;
 
-/** Checks the data folder, or the place where it will be made. Nothing is written or locked. */
+/**
+ * Checks the permissions, identity, free space and file system of the data folder, or of its
+ * nearest ancestor if it doesn't exist yet. Nothing is written or locked.
+ */
 export function diskFindings(config: ServerConfig): Finding[] {
   const path = resolve(config.dataDir);
   let existing = path;
@@ -34,13 +37,13 @@ function folderFinding(config: ServerConfig, path: string, existing: string): Fi
   try {
     accessSync(existing, R_OK | W_OK | X_OK);
     if (existing !== path) return ok('disk', `${path} will be made at the first start`);
-    // A start as root leaves files behind that the server's own user can't open.
+    // A start as root leaves files that the server's own user can't open.
     for (const name of readdirSync(path)) {
       if (name !== 'lost+found') accessSync(join(path, name), R_OK | W_OK);
     }
   } catch (error) {
     const { code, path: closed } = error as NodeJS.ErrnoException;
-    // A running server renames its drafts at any moment.
+    // A running server may rename a temporary file at any moment.
     if (code !== 'ENOENT')
       return fail('disk', `this user may not write to ${closed} (${code})`, hint);
   }
@@ -94,6 +97,10 @@ function fileSystemFindings(folder: string): Finding[] {
   ];
 }
 
+/**
+ * Fails if this server is a founder of a cluster restored from a backup, but its data folder has no
+ * books.
+ */
 export function restoredFindings(config: ServerConfig, keys: AuditKeys | null): Finding[] {
   try {
     if (keys !== null) assertRestoredBooks(config, keys);

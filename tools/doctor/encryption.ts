@@ -3,12 +3,12 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { MOUNTED, mountOf } from '../../server/system/files/mounts.ts';
 import { type Finding, ok, warn } from './finding.ts';
 
-/** cryptsetup begins the ids of its devices so. The kinds that are left out don't encrypt. */
+/** Matches the device-mapper UUID of a cryptsetup device, except the kinds that don't encrypt. */
 const CRYPT_ID = /^CRYPT-(?!VERITY|INTEGRITY|SUBDEV)/;
 
 /**
- * Looks for dm-crypt beneath the data folder. Encryption by a drive, an array or a cloud can't be
- * seen from here, so this never fails.
+ * Checks whether the data folder is on a dm-crypt device. It only ever warns, because encryption by
+ * a drive, an array or a cloud can't be detected.
  */
 export function encryptionFinding(
   dataDir: string,
@@ -16,7 +16,7 @@ export function encryptionFinding(
 ): Finding {
   const path = resolve(dataDir);
   const source = mountOf(path, mounted)?.source ?? '';
-  // The names in /dev/mapper are links to those that the kernel uses.
+  // Names in /dev/mapper are symlinks to the kernel's device names.
   const name = source.startsWith('/') && existsSync(source) ? realpathSync(source) : source;
   if (source.startsWith('/') && isEncrypted(join(devices, basename(name))))
     return ok('encryption', `${path} is on a disk that dm-crypt encrypts`);
@@ -27,7 +27,10 @@ export function encryptionFinding(
   );
 }
 
-/** Takes a device's folder in sysfs. A volume of LVM or RAID is encrypted if all its parts are. */
+/**
+ * Whether the block device with this sysfs folder is encrypted by dm-crypt. An LVM or RAID volume
+ * is if all its underlying devices are.
+ */
 function isEncrypted(device: string): boolean {
   try {
     if (existsSync(join(device, 'partition'))) return isEncrypted(dirname(realpathSync(device)));

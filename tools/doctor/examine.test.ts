@@ -65,7 +65,7 @@ const textOf = (findings: readonly Finding[]) =>
 const doctor = async (flags: Flags = {}, id = 1) =>
   textOf(await examine(path(`${id}.json`), flags, {}));
 
-it('finds no fault before the first start, and makes no file', async () => {
+it('finds no problem before the first start, and creates no file', async () => {
   const before = readdirSync(pki.folder, { recursive: true });
   const report = await doctor();
   expect(report).not.toMatch(/^fail/m);
@@ -75,7 +75,7 @@ it('finds no fault before the first start, and makes no file', async () => {
   expect(readdirSync(pki.folder, { recursive: true })).toEqual(before);
 });
 
-it('tells that the next start converts older books, and how long that takes', async () => {
+it('reports that the next start converts older books, and how long that takes', async () => {
   expect(await doctor()).toContain('ok conversion: no books need to be converted');
   mkdirSync(path('data-1/books'), { recursive: true });
   writeFileSync(path('data-1/books/unit-1.sqlite'), stored('13.sqlite.br'));
@@ -155,7 +155,7 @@ it.each<[RegExp, Flags]>([
   expect(await doctor(flags)).toMatch(finding);
 });
 
-it('fails a disk that has less free than the reserve', () => {
+it('fails a disk with less free space than the reserve', () => {
   const config = loadConfig(path('1.json'), {}, {});
   const limits = { ...config.limits, diskReserveBytes: Number.MAX_SAFE_INTEGER };
   expect(textOf(diskFindings({ ...config, limits }))).toMatch(/^fail disk: .*books nothing/m);
@@ -211,7 +211,7 @@ function answerOf(
   return { users: { topology, aheadMs } } as Visit;
 }
 
-it('judges clocks, versions and open files', () => {
+it('checks clocks, versions and open files', () => {
   const config = loadConfig(path('1.json'), {}, {});
   const clocks = (...visits: Visit[]) => textOf(clockFindings(config, visits));
   expect(clocks(answerOf(1, {}))).toMatch(/^warn/);

@@ -15,7 +15,10 @@ import { openFilesFinding, openFilesMax } from './open-files.ts';
 import { portFindings } from './ports.ts';
 import { serverFindings, versionFindings } from './servers.ts';
 
-/** Makes all checks of a configuration, which is read as a server reads it. */
+/**
+ * Runs all checks of `evenkeel doctor` for one server's configuration, which is loaded as the
+ * server would load it.
+ */
 export async function examine(...source: Parameters<typeof loadConfig>): Promise<Finding[]> {
   let config: ServerConfig;
   try {
@@ -47,7 +50,8 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
   const members = membersOf(config, null);
   const self = members.find(({ id }) => id === config.server)!;
   const here = { ...self, address: config.listen, peerAddress: config.peerListen };
-  // This server is asked at its public addresses too, where they are not those that it listens at.
+  // Also probe this server at its published addresses, if they differ from those that it listens
+  // on.
   const isDirect = self.address === here.address && self.peerAddress === here.peerAddress;
   const rows = [here, ...members.filter((row) => row !== self || !isDirect)];
   const visits = await Promise.all(rows.map((row) => visit(row, config.server, tls)));

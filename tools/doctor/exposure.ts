@@ -4,7 +4,10 @@ import { type ServerConfig, warningsOf } from '../../server/system/config/config
 import { answersOf } from './answers.ts';
 import { type Check, type Finding, ok, orOk, warn } from './finding.ts';
 
-/** A server's warnings at its start begin with these words. */
+/**
+ * The check and the advice for each of a server's startup warnings, keyed by the warning's text
+ * before the first colon.
+ */
 const WARNINGS: Readonly<Record<string, readonly [Check, hint: string]>> = {
   'tls.plaintext': ['exposure', 'set it to off once all have TLS'],
   'no TLS yet': ['exposure', 'set tls (docs/operate/security.md)'],
@@ -14,7 +17,7 @@ const WARNINGS: Readonly<Record<string, readonly [Check, hint: string]>> = {
   zones: ['configuration', 'use a cluster of three zones in production'],
 };
 
-/** A finding names so many institutions. */
+/** Maximum number of institutions that one finding lists by name. */
 const NAMED_MAX = 10;
 
 function warnings(config: ServerConfig, wanted: Check): Finding[] {
@@ -33,7 +36,10 @@ export function settingFindings(config: ServerConfig): Finding[] {
   return [ok('configuration', text), ...warnings(config, 'configuration')];
 }
 
-/** Says what others can do at this server's ports, and where those who should get in can't. */
+/**
+ * Checks the server's network exposure: ports or rights that are too open, and listen addresses
+ * that other machines can't reach.
+ */
 export function exposureFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
   const { listen, peerListen, metricsListen, consoleListen, httpListen, tls, access } = config;
   const row = config.servers.find(({ id }) => id === config.server)!;
@@ -48,7 +54,7 @@ export function exposureFindings(config: ServerConfig, visits: readonly Visit[])
       warn('exposure', text, `remove ${field}, unless a proxy forwards the connections`),
     );
   }
-  // A server that has not heard from the registry yet knows of no rights.
+  // A server that has not yet heard from the cluster registry doesn't know the access rights.
   const knowing = answersOf(config, visits).filter(({ topology }) => topology.zones.length > 0);
   const hasRights =
     knowing.length === 0
@@ -68,7 +74,10 @@ export function exposureFindings(config: ServerConfig, visits: readonly Visit[])
   return orOk(findings, 'exposure', text);
 }
 
-/** Warns of institutions in which any writer can change loans, deposits and business days. */
+/**
+ * Warns about institutions whose ledgers are not reserved for the bank, so that any writer can
+ * change their loans, deposits and business days.
+ */
 export function bankFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
   const views = answersOf(config, visits).map(({ topology }) => topology);
   const open = new Set(views.flatMap(({ access }) => access?.unprotectedLedgers ?? []));

@@ -6,7 +6,10 @@ import { type Finding, fail, orOk, warn } from './finding.ts';
 
 const { S_IROTH, S_IWOTH, S_IXOTH } = constants;
 
-/** Checks who else may read secrets, or change what the server trusts. A group counts as chosen. */
+/**
+ * Checks file permissions: that other users can't read secrets or change the files that the server
+ * trusts. Group permissions are assumed to be intended.
+ */
 export function fileFindings(config: ServerConfig, configFile: string): Finding[] {
   const { tls, audit, access, dataDir } = config;
   const secrets = [tls?.keyFile, audit.secretFile];
@@ -41,7 +44,10 @@ export function fileFindings(config: ServerConfig, configFile: string): Finding[
   return [...modes, warn('files', 'root may open files that another user may not', hint)];
 }
 
-/** A file that can't be looked at allows nothing. The check that opens it says why. */
+/**
+ * Returns a file's permission bits, or 0 if `stat` fails. The check that opens the file reports
+ * that failure.
+ */
 function modeOf(path: string): number {
   try {
     return statSync(path).mode & 0o777;

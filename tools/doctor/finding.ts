@@ -1,4 +1,4 @@
-/** Scripts compare with these names, so they never change. */
+/** Names of the checks of `evenkeel doctor`. Scripts depend on them, so they must not change. */
 export type Check =
   | 'configuration'
   | 'certificates'
@@ -19,17 +19,23 @@ export type Check =
   | 'versions'
   | 'clocks';
 
-/** A finding is one line of the report. */
+/** The result of one check: one line of the report of `evenkeel doctor`. */
 export interface Finding {
   readonly check: Check;
-  /** With `fail` the server would not start, not do its part, or give its secrets away. */
+  /**
+   * Severity. `fail` means that the server would not start, would not work in the cluster, or would
+   * expose its secrets.
+   */
   readonly status: 'ok' | 'warn' | 'fail';
   readonly message: string;
-  /** Says what to do. Every finding but `ok` has one. */
+  /** Advice on how to fix the problem. Present unless `status` is `ok`. */
   readonly hint?: string;
-  /** `disk_growth` and `memory` have the days left, which are null if no growth is known. */
+  /**
+   * For `disk_growth` and `memory`: days until the resource is exhausted, or null if no growth is
+   * known.
+   */
   readonly days?: number | null;
-  /** `new_replica` and `conversion` have the time that one would take. */
+  /** For `new_replica` and `conversion`: the estimated duration of that operation. */
   readonly seconds?: number;
 }
 
@@ -45,12 +51,12 @@ export function fail(check: Check, message: string, hint: string): Finding {
   return { check, status: 'fail', message, hint };
 }
 
-/** Gives the findings, or a single `ok` if there are none. */
+/** Returns `findings`, or a single `ok` with `message` if there are none. */
 export function orOk(findings: Finding[], check: Check, message: string): Finding[] {
   return findings.length > 0 ? findings : [ok(check, message)];
 }
 
-/** Gives the text of an error without the code that it begins with. */
+/** Returns an error's message without its leading error code. */
 export function reasonOf(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(
     /^[a-z]+(_[a-z]+)+: /,

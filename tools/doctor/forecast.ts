@@ -2,16 +2,25 @@ import type { Answer } from '../../server/node/process/visit.ts';
 import { type Check, type Finding, ok, warn } from './finding.ts';
 
 const HOUR_MS = 3_600_000;
-/** Less than this gets a warning, once growth has been measured for an hour. */
+/**
+ * A disk or memory that will last fewer days gets a warning, once growth has been measured for an
+ * hour.
+ */
 const DAYS_MIN = 30;
 const UNKNOWN = 'growth is not known yet: it takes a minute to measure';
 
 type Forecast = NonNullable<Answer['topology']['forecast']>;
 type Days = 'diskDays' | 'memoryDays';
-/** Days that are not known are -1 on the wire, and null in the client. */
+/**
+ * A server's capacity forecast in either form: unknown days are -1 in the protobuf message, and
+ * null in the client.
+ */
 type Told = Omit<Forecast, '$typeName' | Days> & Readonly<Record<Days, number | null>>;
 
-/** Tells how long a server's disk and memory will last, and how long replacing it would take. */
+/**
+ * Reports how long a server's disk and memory will last, and how long it would take to fill a
+ * replacement server.
+ */
 export function forecastFindings(forecast: Told): [Finding, Finding, Finding] {
   const { measuredMs, accounts, accountsMax, replicaSeconds } = forecast;
   const diskDays = forecast.diskDays === -1 ? null : forecast.diskDays;

@@ -3,16 +3,27 @@ import type { ServerConfig } from '../../server/system/config/config.ts';
 import { ARRIVALS_MAX } from '../../server/system/net/limits.ts';
 import { type Finding, ok, warn } from './finding.ts';
 
-/** Each of the three ports holds connections that are silent, and as many that wait for TLS. */
+/**
+ * File descriptors for connections that have not completed TLS. Each of the 3 ports holds up to
+ * `ARRIVALS_MAX` that have sent nothing, and as many that wait for a handshake.
+ */
 const ARRIVING_FILES = 3 * 2 * ARRIVALS_MAX;
-/** Several threads have a unit's books and its audit log open, each with SQLite's three files. */
+/**
+ * File descriptors per unit. Several threads open its books and its audit log, each with SQLite's 3
+ * files.
+ */
 const UNIT_FILES = 16;
-/** The log's segments, peers, scrapers and Node itself take fewer than these. */
+/**
+ * Upper bound on the file descriptors for log segments, peers, metrics scrapers and Node itself.
+ */
 const OTHER_FILES = 1_024;
 
-/** Gives this process's limit. Node has raised it as far as it may, as it does in a server. */
+/**
+ * Returns this process's limit on open files. Node has already raised it to the hard limit, as it
+ * does in a server.
+ */
 export function openFilesMax(): number {
-  // A report would otherwise look up the names of all hosts that this process is connected to.
+  // Without `excludeNetwork`, the report would do a reverse DNS lookup for each open connection.
   const report = Object.assign(process.report, { excludeNetwork: true }).getReport();
   const { userLimits } = report as { userLimits?: { open_files: { soft: number | string } } };
   const limit = userLimits?.open_files.soft;

@@ -6,7 +6,7 @@ import type { ServerConfig } from '../../server/system/config/config.ts';
 import { hostAndPort } from '../../server/system/net/host-and-port.ts';
 import { type Finding, fail, ok, orOk, warn } from './finding.ts';
 
-/** Checks that the server's own ports are free, or that this very server has them. */
+/** Checks that the server's ports are either free or held by this very server. */
 export async function portFindings(config: ServerConfig, own: Visit): Promise<Finding[]> {
   const strange = await strangeHosts(config);
   if (strange.length > 0) return strange;
@@ -21,7 +21,8 @@ export async function portFindings(config: ServerConfig, own: Visit): Promise<Fi
     if (typeof probed === 'string' && probed !== 'ok') return [unready(probed)];
     return [ok('ports', `this server runs${probed === 'ok' ? ', and is ready' : ''}`)];
   }
-  // A server that reads its log answers probes, and has not opened its other ports yet.
+  // A server that is still reading its log answers health probes, but has not opened its other
+  // ports.
   if (users.kind === 'closed' && typeof probed === 'string' && probed.includes('opens its log')) {
     return [unready(probed)];
   }
@@ -60,7 +61,10 @@ function unready(text: string): Finding {
   return warn('ports', `this server runs, but is ${text}`, 'see docs/operate/monitor.md#probes');
 }
 
-/** Listens at any free port of each host: the server's own might be wanted by a start just now. */
+/**
+ * Returns a failure for each listen address whose host is not on this machine. It tests by binding
+ * port 0, because a starting server might need the configured port right now.
+ */
 async function strangeHosts(config: ServerConfig): Promise<Finding[]> {
   const findings: Finding[] = [];
   const fields = ['listen', 'peerListen', 'metricsListen', 'consoleListen', 'httpListen'] as const;
@@ -80,7 +84,7 @@ async function strangeHosts(config: ServerConfig): Promise<Finding[]> {
   return findings;
 }
 
-/** Gives the line that `/readyz` answers. */
+/** Returns the status line from `/readyz` at `address`, or the reason why there is none. */
 async function askReadiness(address: string): Promise<string | Trouble> {
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
   const request = get({ ...hostAndPort(address), path: '/readyz', agent: false, signal });

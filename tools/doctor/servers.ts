@@ -7,7 +7,10 @@ import type { ServerConfig } from '../../server/system/config/config.ts';
 import { answersOf } from './answers.ts';
 import { type Finding, fail, ok, orOk, warn } from './finding.ts';
 
-/** Checks that the configured servers can be reached from here, and agree with this configuration. */
+/**
+ * Checks that the configured servers are reachable from this machine, and agree with this
+ * configuration.
+ */
 export function serverFindings(
   config: ServerConfig,
   keys: AuditKeys | null,
@@ -16,7 +19,7 @@ export function serverFindings(
 ): Finding[] {
   const answers = answersOf(config, [own, ...others]);
   const ownKeys = keys?.verifierKeys(config.clusterId, config.units) ?? null;
-  // The configuration names the founders for good, and some may have been removed since.
+  // The configuration always lists the founding servers, some of which may have been removed since.
   const hasLeft = ({ row }: Visit) =>
     row.id !== config.server &&
     answers.length > 0 &&
@@ -94,7 +97,7 @@ function answerFindings(
   }
   const slotCounts = topology.units.map(({ slotCount }) => slotCount);
   const spareUnits = spareUnitsAmong(slotCounts);
-  // A server that has yet to hear from the registry tells of no slots.
+  // A server that has not yet heard from the cluster registry reports no hash slots.
   if (slotCounts.some((count) => count > 0) && spareUnits !== config.spareUnits) {
     const text = `${name} has ${spareUnits} spare units, and this configuration ${config.spareUnits}`;
     findings.push(
@@ -105,7 +108,7 @@ function answerFindings(
     const text = `${name} has ${topology.units.length} units, and this configuration ${config.units}`;
     findings.push(fail('servers', text, 'give all servers the units that the cluster began with'));
   } else if (ownKeys !== null && logKeys !== null && logKeys.join() !== ownKeys.join()) {
-    // While keys are changed, one file has a line more than the other.
+    // During a key rotation, one secret file has a line more than the other.
     const isSameSecret = logKeys[0] === ownKeys[0];
     const text = `${name} has other lines in its audit secret`;
     findings.push((isSameSecret ? warn : fail)('servers', text, 'give all servers the same file'));
@@ -113,7 +116,10 @@ function answerFindings(
   return findings;
 }
 
-/** Compares the installed program with those that run, this server's own among them. */
+/**
+ * Compares the installed release with the releases of the running servers, including this
+ * machine's.
+ */
 export function versionFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
   const answers = answersOf(config, visits);
   const findings = answers.flatMap(({ topology: { serverId, program, ruleVersion } }) => {

@@ -17,7 +17,7 @@ export const CERTS_FOLDER = 'certs';
 const NO_UNIT =
   'no systemd unit was written: it needs --config-dir and --data-dir as absolute paths of letters, digits and ._@+-';
 
-/** Lists the servers, each with the folder of its files. */
+/** Returns the servers of a new cluster, each with the folder under `root` for its files. */
 export function serversIn(root: string, configs: readonly ConfigInput[]) {
   return configs[0]!.servers.map((server) => ({
     ...server,
@@ -25,7 +25,10 @@ export function serversIn(root: string, configs: readonly ConfigInput[]) {
   }));
 }
 
-/** Gives the names in a server's certificate: its own two, and then those that all servers share. */
+/**
+ * Returns the names for a server's certificate: its member name, its host, and then the names that
+ * all servers share.
+ */
 export function namesOf(
   { id, address }: { readonly id: number; readonly address: string },
   shared: readonly string[] = [],
@@ -33,7 +36,10 @@ export function namesOf(
   return [certNameOf(id), hostAndPort(address).host, ...new Set(shared)];
 }
 
-/** Writes the certificates of a new cluster and the files of each machine: all, or none. */
+/**
+ * Writes a new cluster's CA and certificates, and a folder of files for each server. On failure,
+ * removes the folders that it has created.
+ */
 export function writeClusterFiles(
   root: string,
   configs: readonly ConfigInput[],

@@ -9,7 +9,7 @@ import { type TokenFlags, tokenSettingsOf } from './tokens.ts';
 import { parseUnits, type UnitFlags } from './unit-flags.ts';
 
 export const SECRET_FILE = 'audit-secret.txt';
-/** Each machine has its own pair under this name. */
+/** Base name of each server's own certificate and key files. */
 export const SERVER_PAIR = 'server';
 
 const PLACE = /^(?:([^/=]+)\/)?([^/=]+)=(\[[^\]]+\]|[\w.-]+)(?::(\d+))?$/;
@@ -18,11 +18,14 @@ export const CONSOLE_PORT_OFFSET = 25;
 const METRICS_PORT_OFFSET = 30;
 const PEER_PORT_OFFSET = 100;
 
-/** These flags say what servers offer besides gRPC with certificates. */
+/**
+ * Flags of `evenkeel init` for what servers offer besides gRPC with certificates: the web console,
+ * HTTP and tokens.
+ */
 export interface ServiceFlags extends TokenFlags {
   readonly console?: true;
   readonly http?: true;
-  /** Each server's certificate bears these names beside its own. */
+  /** Extra host names that every server's certificate includes. */
   readonly host?: readonly string[];
 }
 
@@ -31,10 +34,14 @@ export interface LayoutFlags extends ServiceFlags, UnitFlags {
   readonly copies?: '3' | '5';
   readonly configDir: string;
   readonly dataDir: string;
-  /** Each is the common name of a certificate that is issued, or a whole name such as token:ann. */
+  /**
+   * The first administrators. Each is the common name of a certificate to issue, or a full caller
+   * name such as `token:ann`.
+   */
   readonly administrator: readonly string[];
 }
 
+/** A server's location and addresses, parsed from `[CITY/]ZONE=HOST[:PORT]`. */
 interface Place {
   readonly city: string | undefined;
   readonly zone: string;
@@ -45,7 +52,10 @@ interface Place {
   readonly httpListen: string;
 }
 
-/** Gives the configuration of each server, checked as that server will check it. */
+/**
+ * Returns each server's configuration for a new cluster, validated as that server will validate it.
+ * Throws `MisuseError`.
+ */
 export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
   const places = checkPlaces(flags.server, flags);
   if (!flags.administrator.some(isIssued))
@@ -88,7 +98,7 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
   return configs;
 }
 
-/** Tells whether this one of `LayoutFlags.administrator` gets a certificate. */
+/** Whether an `--administrator` value is a bare common name, for which a certificate is issued. */
 export function isIssued(administrator: string): boolean {
   return !administrator.includes(':');
 }
@@ -115,7 +125,10 @@ export function parsePlace(text: string, flag = '--server'): Place {
   };
 }
 
-/** Reads values of `--server`, which need not make a whole cluster yet. */
+/**
+ * Parses `--server` values, and throws if two servers would listen at the same address. The values
+ * need not form a complete cluster.
+ */
 export function checkPlaces(texts: readonly string[], flags: ServiceFlags = {}): Place[] {
   const places = texts.map((text) => parsePlace(text));
   const all = places.flatMap((place) => [
@@ -130,7 +143,10 @@ export function checkPlaces(texts: readonly string[], flags: ServiceFlags = {}):
   return places;
 }
 
-/** Only one city leads, so that a commit need not wait for a far zone. */
+/**
+ * Derives the zones from the servers. Only zones in the first server's city may lead, so that a
+ * commit need not wait for a remote zone.
+ */
 function zonesOf(places: readonly Place[]): NonNullable<ConfigInput['zones']> {
   const leading = places[0]!.city;
   const cities = new Map(places.map(({ zone, city }) => [zone, city]));

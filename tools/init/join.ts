@@ -28,13 +28,19 @@ export interface JoinFlags extends ServiceFlags {
 export interface Joiner {
   readonly row: ConfigInput['servers'][number];
   readonly folder: string;
-  /** The cluster must add these before the server. */
+  /** Zones that must be added to the cluster before the server is. */
   readonly newZones: NonNullable<ConfigInput['zones']>;
-  /** With fewer zones, as after a promotion, every server holds every unit. */
+  /**
+   * Whether the cluster has enough zones for units to be balanced across servers. With fewer, as
+   * after a disaster promotion, every server holds every unit.
+   */
   readonly canBalance: boolean;
 }
 
-/** Adds the files of one more server to a folder that `init` wrote: all of them, or none. */
+/**
+ * Adds the files of a joining server to a folder that `evenkeel init` wrote. On failure, removes
+ * the server's folder again.
+ */
 export async function writeJoiner(root: string, model: Model, flags: JoinFlags): Promise<Joiner> {
   const modelled = joinerConfig(model, flags);
   const row = modelled.servers.at(-1)!;
@@ -67,14 +73,17 @@ export async function writeJoiner(root: string, model: Model, flags: JoinFlags):
   return { row, folder, newZones, canBalance };
 }
 
-/** Gives the names that `--host` has put into the model's certificate. */
+/**
+ * Returns the shared host names (`--host`) in the template server's certificate: all its names
+ * except that server's own two.
+ */
 async function sharedNamesOf({ folder, config }: Model): Promise<string[]> {
   const { certFile } = tlsFilesIn(folder, SERVER_PAIR);
   if (!existsSync(certFile)) return [];
   const [{ subjectAltName = '' }] = await readCertificates(certFile);
   const names = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map((one) => one[1]!);
   const row = config.servers.find(({ id }) => id === config.server)!;
-  // A certificate that was renewed by hand may have its names in any order.
+  // A manually renewed certificate may list its names in any order.
   for (const own of [certNameOfRow(row), hostAndPort(row.address).host]) {
     const at = names.findIndex((name) => isSameHost(name, own));
     if (at >= 0) names.splice(at, 1);
@@ -82,14 +91,20 @@ async function sharedNamesOf({ folder, config }: Model): Promise<string[]> {
   return names;
 }
 
-/** A certificate spells an IPv6 address out. */
+/**
+ * Whether two host names are equal after normalization, because a certificate spells out IPv6
+ * addresses in full.
+ */
 function isSameHost(a: string, b: string): boolean {
   const plain = (host: string) =>
     URL.parse(`https://${host.includes(':') ? `[${host}]` : host}`)?.host;
   return plain(a) === plain(b);
 }
 
-/** Names the file of the audit secret. A promotion writes one of its own, which must be there. */
+/**
+ * Returns the file name of the template server's audit secret. A disaster promotion writes a new
+ * secret, and this throws if that file is missing.
+ */
 function secretOf({ folder, config }: Model): string {
   const name = basename(config.audit?.secretFile ?? SECRET_FILE);
   if (!name.startsWith('audit-secret-')) return SECRET_FILE;
@@ -97,7 +112,10 @@ function secretOf({ folder, config }: Model): string {
   throw new MisuseError(`--join: ${folder} lacks ${name}: copy it from the promoted server`);
 }
 
-/** While the CA is being changed, the servers trust the former one too. */
+/**
+ * Returns the CA file that a joining server should trust: the template server's if it includes the
+ * current CA, because during a CA rotation it also has the old one.
+ */
 function trustOf({ folder }: Model, caFile: string): string {
   const trusted = tlsFilesIn(folder, SERVER_PAIR).caFile;
   const hasCa =
@@ -105,7 +123,10 @@ function trustOf({ folder }: Model, caFile: string): string {
   return hasCa ? trusted : caFile;
 }
 
-/** Servers in a folder of `up` share a machine, so each needs paths and ports of its own. */
+/**
+ * Adapts a configuration to run from `folder` inside a local cluster of `evenkeel up`, whose
+ * servers share a machine and so need separate paths and ports.
+ */
 function runningIn(folder: string, config: ConfigInput, secret: string): ConfigInput {
   const { drill: _, controlPort: __, tls, audit, ...shared } = config;
   return {
@@ -118,7 +139,10 @@ function runningIn(folder: string, config: ConfigInput, secret: string): ConfigI
   };
 }
 
-/** After a promotion client.json still names the lost servers. */
+/**
+ * Updates the server addresses in client.json, which after a disaster promotion still lists the
+ * lost servers.
+ */
 function nameServers(root: string, { servers }: ConfigInput): void {
   if (!existsSync(join(root, CLIENT_FILE))) return;
   const client = readJsonFile(join(root, CLIENT_FILE)) as object;
@@ -158,7 +182,10 @@ function joinerConfig({ config: model, lastId }: Model, flags: JoinFlags): Confi
   return config;
 }
 
-/** Without its flag, the new server has this port if the model has it. */
+/**
+ * Returns a joining server's console or HTTP address: `requested` if its flag was given, otherwise
+ * one derived from the template server's, or none if that has none.
+ */
 function listenOf(
   field: 'consoleListen' | 'httpListen',
   { [field]: former, server, servers }: ConfigInput,
@@ -171,7 +198,10 @@ function listenOf(
   return { [field]: movedConsole(former, formerAddress, address) };
 }
 
-/** Any flag of tokens replaces all settings of the first identity provider. */
+/**
+ * Returns a joining server's `access` settings: the template server's, except that any token flag
+ * replaces all settings of the first identity provider.
+ */
 function accessOf(
   { access = {}, tls }: ConfigInput,
   flags: JoinFlags,

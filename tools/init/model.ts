@@ -6,22 +6,26 @@ import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError, misuseOnError } from '../terminal/exit.ts';
 import { CERTS_FOLDER, CONFIG_FILE } from './cluster-files.ts';
 
-/** The server whose files one that joins is modelled on. */
+/** The existing server whose files are the template for a joining server. */
 export interface Model {
   readonly folder: string;
   readonly config: ConfigInput;
-  /** No file in the cluster's folder names a higher server id, nor one of a former cluster. */
+  /**
+   * The highest server id in any configuration in the cluster's folder, including those of
+   * predecessor clusters.
+   */
   readonly lastId: number;
-  /** The cluster's folder also has servers from before a promotion. */
+  /** Whether the cluster's folder also contains servers from before a disaster promotion. */
   readonly isSuccessor: boolean;
-  /** `up` has written the folder, so its servers run right there. */
+  /** Whether `evenkeel up` wrote the folder, so that its servers run directly from it. */
   readonly isLocal: boolean;
   readonly certsFolder: string;
 }
 
 /**
- * Finds the server with the highest id, which knows of all that were written before it. `localCerts`
- * is the folder of certificates if `up` has written `root`.
+ * Picks the template for a joining server: the current cluster's server with the highest id, whose
+ * configuration lists all earlier ones. `localCerts` is the certificate folder if `evenkeel up`
+ * wrote `root`, otherwise null.
  */
 export function modelIn(root: string, localCerts: string | null): Model {
   const isLocal = localCerts !== null;
@@ -31,7 +35,8 @@ export function modelIn(root: string, localCerts: string | null): Model {
     .filter((folder) => existsSync(join(folder, CONFIG_FILE)))
     .map((folder) => ({ folder, config: readConfig(join(folder, CONFIG_FILE)) }));
   const configs = found.map(({ config }) => config);
-  // A cluster has been succeeded if one of its servers now belongs to another.
+  // A cluster has been replaced by a promotion if one of its servers now belongs to another
+  // cluster.
   const hasLeft = (clusterId: string, id: number): boolean =>
     configs.some((other) => other.server === id && other.clusterId !== clusterId);
   const formerIds = configs
@@ -41,7 +46,7 @@ export function modelIn(root: string, localCerts: string | null): Model {
     .filter(({ config }) => !formerIds.includes(config.clusterId))
     .toSorted((a, b) => b.config.server - a.config.server);
   const isSuccessor = configs.some(({ clusterId }) => clusterId !== newest?.config.clusterId);
-  // Until a promotion `up` owns its folder, and gives its servers other ports whenever it is told to.
+  // Until a promotion, `evenkeel up` owns its folder and may reassign its servers' ports.
   if (newest === undefined || (isLocal && !isSuccessor)) {
     throw new MisuseError(`--join: ${root} is not a folder that 'evenkeel init' has written`);
   }

@@ -3,7 +3,10 @@ interface Places {
   readonly servers: readonly { readonly zone: string }[];
 }
 
-/** Says in a sentence or two what a new cluster survives, which commits under `survive zone`. */
+/**
+ * Describes in a sentence or two which failures a new cluster survives under its initial commit
+ * rule, `survive zone`.
+ */
 export function survivalText({ zones, servers }: Places): string {
   const cityOf = (zone: string) => zones.find(({ name }) => name === zone)!.city;
   const leavesMajority = (places: readonly string[]) =>

@@ -5,11 +5,17 @@ export const UNIT_FILE = 'evenkeel.service';
 export const CONFIG_DIR = '/etc/evenkeel';
 export const DATA_DIR = '/var/lib/evenkeel';
 
-/** A unit has no folder to count from, and reads spaces, quotes, % and $ in ways of its own. */
+/**
+ * Matches the paths that are safe in a systemd unit file: absolute, and without spaces, quotes, %
+ * or $, which systemd interprets.
+ */
 const PLAIN_PATH = /^\/[\p{L}\p{N}/._@+-]+$/u;
 const HOME = /^\/(home|root)(\/|$)/;
 
-/** Gives the systemd unit for these folders, or null if a unit can't name one of them. */
+/**
+ * Returns the text of the systemd unit for these folders, or null if a unit file can't safely name
+ * one of them.
+ */
 export function unitFor(configDir: string, dataDir: string): string | null {
   const folders = [configDir, dataDir];
   if (!folders.every((folder) => PLAIN_PATH.test(folder) && !folder.includes('/..'))) return null;

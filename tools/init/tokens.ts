@@ -5,10 +5,13 @@ import type { IssuerSettings } from '../../server/system/config/issuers.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
 import { misuseOnError } from '../terminal/exit.ts';
 
-/** The flags are named as the settings are, but their files are on this machine. */
+/**
+ * The identity provider flags of `evenkeel init`. They are named like the settings, but their paths
+ * refer to this machine.
+ */
 export type TokenFlags = Omit<IssuerSettings, 'label'>;
 
-/** Each machine has the file of the setting under this name. */
+/** For each token setting that names a file, the file's name in a server's configuration folder. */
 export const TOKEN_FILES = {
   tokenKeysFile: 'token-keys.json',
   tokenKeysCaFile: 'token-keys-ca.crt',
@@ -26,7 +29,10 @@ const SETTINGS = [
   'allowIdTokens',
 ] as const satisfies readonly (keyof TokenFlags)[];
 
-/** Gives the fields of `access` that the flags ask for, on a machine with this folder. */
+/**
+ * Returns the `access` settings for the given token flags, with file paths pointing into the
+ * server's `configDir`.
+ */
 export function tokenSettingsOf(flags: TokenFlags, configDir: string): TokenFlags {
   const files: Partial<Record<string, string>> = TOKEN_FILES;
   const given = SETTINGS.filter((name) => flags[name] !== undefined);
@@ -35,7 +41,10 @@ export function tokenSettingsOf(flags: TokenFlags, configDir: string): TokenFlag
   );
 }
 
-/** Reads the files that the flags name, by their names on a machine. Throws `MisuseError`. */
+/**
+ * Reads and validates the files that the token flags name. Returns their contents by their file
+ * names on a server. Throws `MisuseError`.
+ */
 export function tokenFilesOf({ tokenKeysFile, tokenKeysCaFile }: TokenFlags): Map<string, string> {
   const files = new Map<string, string>();
   if (tokenKeysFile !== undefined)

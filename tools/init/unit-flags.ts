@@ -9,7 +9,10 @@ export interface UnitFlags {
   readonly spareUnits?: string | undefined;
 }
 
-/** The result names spare units only if there are any, so that earlier releases can read it. */
+/**
+ * Parses `--units` and `--spare-units`. The result omits `spareUnits` if it is 0, so that earlier
+ * releases can read the configuration.
+ */
 export function parseUnits(flags: UnitFlags): UnitCounts {
   const units = parseWhole('--units', flags.units, UNITS_MAX, 1);
   const spareUnits = parseSpare(flags.spareUnits);
@@ -20,7 +23,10 @@ export function parseUnits(flags: UnitFlags): UnitCounts {
   return { units, ...(spareUnits > 0 && { spareUnits }) };
 }
 
-/** Gives the `--units` that `--spare-units` means by itself: one unit beside the spare ones. */
+/**
+ * Returns the `--units` implied by `--spare-units` alone: the spare units plus 1. Undefined without
+ * spare units.
+ */
 export function impliedUnits(spareText: string | undefined): string | undefined {
   const spareUnits = parseSpare(spareText);
   return spareUnits === 0 ? undefined : `${spareUnits + 1}`;

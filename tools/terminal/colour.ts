@@ -17,18 +17,24 @@ const VERDICTS: Readonly<Record<string, Colour>> = {
   WRONG: 'red',
 };
 
-/** A verdict is the first word of its line, or follows a name, as in `zone-loss: PASS`. */
+/**
+ * Matches a verdict such as PASS that is the first word of its line, or follows a name, as in
+ * `zone-loss: PASS`.
+ */
 const VERDICT = new RegExp(
   `(?<=^ *|^\\S+: )(?:${Object.keys(VERDICTS).join('|')})(?=[ :]|$)`,
   'gm',
 );
 
-/** Pipes and files never get colours, nor does a terminal with NO_COLOR or TERM=dumb. */
+/**
+ * Returns `text` in colour if `to` is a colour terminal. Pipes, files and terminals with NO_COLOR
+ * or TERM=dumb get it unchanged.
+ */
 export function coloured(colour: Colour, text: string, to: Output = process.stdout): string {
   return to.isTTY && to.hasColors() ? styleText(colour, text, { validateStream: false }) : text;
 }
 
-/** Colours the verdicts of a report, whose writer knows nothing of terminals. */
+/** Colours the verdict words, such as PASS and FAIL, in a plain-text report. */
 export function colouredVerdicts(report: string, to: Output = process.stdout): string {
   return report.replace(VERDICT, (word) => coloured(VERDICTS[word]!, word, to));
 }

@@ -1,8 +1,9 @@
 import { validText } from './text.ts';
 
 /**
- * Spreadsheets run a text that begins like a formula, unless an apostrophe stands before it. Some
- * trim a cell first, and some begin a new one after a semicolon.
+ * Escapes untrusted text as a CSV cell, guarding against formula injection: an apostrophe is put
+ * before anything that begins like a formula. That includes after spaces and after a semicolon,
+ * because some spreadsheets trim cells or split them there.
  */
 export function csvText(chosen: string): string {
   const text = validText(chosen).replace(/(?<=^|;)(?=[\s"]*[=+\-@＝＋－＠])/gu, "'");

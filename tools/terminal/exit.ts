@@ -1,18 +1,24 @@
 import { constants } from 'node:os';
 
-/** The request was understood, but its result is negative or it failed. */
+/** Exit code for a valid request that failed or had a negative result. */
 export const EXIT_FAILED = 1;
-/** A flag, a file or a number is wrong, and nothing was done. */
+/** Exit code for wrong usage, such as an invalid flag, file or number. Nothing was done. */
 export const EXIT_MISUSE = 2;
-/** The server's cluster has a successor, so a supervisor must not start it again. */
+/**
+ * Exit code of a server whose cluster was replaced by a disaster promotion. A process supervisor
+ * must not restart it.
+ */
 export const EXIT_SUPERSEDED = 78;
 
-/** The command was used wrongly. It exits with EXIT_MISUSE and the message alone. */
+/** Wrong usage of a command, which prints only the message and exits with `EXIT_MISUSE`. */
 export class MisuseError extends Error {
   override readonly name = 'MisuseError';
 }
 
-/** Runs `work` on something that the user gave, and reports any failure as wrong usage of `what`. */
+/**
+ * Runs `work`, which processes user input, and rethrows any error as a `MisuseError` prefixed with
+ * `what`.
+ */
 export function misuseOnError<T>(what: string, work: () => T): T {
   try {
     return work();
@@ -21,19 +27,28 @@ export function misuseOnError<T>(what: string, work: () => T): T {
   }
 }
 
-/** What programs learn of an error besides its text: docs/develop/scripting.md. */
+/**
+ * Machine-readable details of a command's error, besides its message. See
+ * docs/develop/scripting.md.
+ */
 export interface ErrorFacts {
-  /** Scripts rely on this, so it never changes. The default is the code of the cause. */
+  /**
+   * The error code, which must stay stable because scripts rely on it. The default is the cause's
+   * code.
+   */
   readonly code?: string | undefined;
-  /** Says what to do. People see it on a line of its own. */
+  /** Advice on what to do, printed on a separate line. */
   readonly hint?: string | undefined;
   readonly accountIds?: readonly bigint[];
   readonly transferId?: bigint;
-  /** The pending transfer that was to be posted or voided. */
+  /** Id of the pending transfer that was to be posted or voided. */
   readonly pendingId?: bigint | undefined;
 }
 
-/** The result is negative. The command exits with EXIT_FAILED, the message and the hint. */
+/**
+ * A command's negative result. The command prints the message and the hint, and exits with
+ * `EXIT_FAILED`.
+ */
 export class FailedError extends Error {
   override readonly name = 'FailedError';
   readonly facts: ErrorFacts;
@@ -44,11 +59,14 @@ export class FailedError extends Error {
   }
 }
 
-/** A signal has ended the command before it had a result. */
+/** A signal ended the command before it had a result. */
 export class InterruptedError extends Error {
   override readonly name = 'InterruptedError';
   readonly code = 'interrupted';
-  /** Shells tell of a signal by this code, which no verdict has. */
+  /**
+   * 128 plus the signal's number, as shells report a signal. No result of a command uses such a
+   * code.
+   */
   readonly exitCode: number;
 
   constructor(signal: NodeJS.Signals) {

@@ -1,11 +1,12 @@
 import { EXIT_FAILED, InterruptedError } from './exit.ts';
 
 /**
- * Runs work that must clean up after itself. Ctrl-C and SIGTERM abort its signal with the error to
- * end with. That error takes the place of any failure of the work from then on: Ctrl-C reaches the
- * work's child processes too, and their end says nothing of the ledger.
+ * Runs `work`, which must clean up after itself, with a signal that Ctrl-C and SIGTERM abort with
+ * an `InterruptedError`. That error then replaces any failure of the work, because Ctrl-C also
+ * reaches child processes, whose death says nothing about the ledger.
  *
- * Neither ends the process by itself, because one Ctrl-C may arrive twice: npm passes it on too.
+ * Neither signal ends the process directly, even if repeated, because npm forwards Ctrl-C and so it
+ * may arrive twice.
  */
 export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const interrupted = new AbortController();

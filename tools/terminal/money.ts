@@ -1,8 +1,8 @@
 import { formatAmount, parseAmount } from '../../client/amount.ts';
 
 /**
- * A currency, or another quantity that has a name. `numeric` is the ledger that holds it, and
- * `scale` its decimal places.
+ * A currency or other named quantity. `numeric` is the number of its ledger, and `scale` its number
+ * of decimal places.
  */
 export interface Currency {
   readonly code: string;
@@ -12,7 +12,7 @@ export interface Currency {
 
 export const CZK: Currency = { code: 'CZK', numeric: 203, scale: 2 };
 
-/** Writes `3929676280n` haler as '39,296,762.80 CZK'. */
+/** Formats minor units for people, for example `3929676280n` as '39,296,762.80 CZK'. */
 export function formatMoney(minor: bigint, { code, scale }: Currency): string {
   const [whole = '', fraction] = formatAmount(minor, scale).split('.');
   const grouped = whole.replace(/\B(?=(\d{3})+$)/g, ',');
@@ -20,11 +20,11 @@ export function formatMoney(minor: bigint, { code, scale }: Currency): string {
 }
 
 /**
- * Reads an amount that `formatMoney` has written, or a person, in minor units. The commas, the
- * currency and decimals at the end may be missing, and the currency may come first.
+ * Parses an amount in the form of `formatMoney` into minor units. Thousands commas, the currency
+ * and trailing decimals are optional, and the currency may come first.
  *
- * Nothing is rounded, and no other currency is accepted. A text that means another amount with a
- * decimal comma is refused.
+ * Throws `RangeError` for too many decimals, for another currency, and for a text that would mean a
+ * different amount with a decimal comma.
  */
 export function parseMoney(text: string, currency: Currency): bigint {
   const refuse = (expected: string) => {
@@ -47,7 +47,7 @@ export function parseMoney(text: string, currency: Currency): bigint {
   }
   const decimals = fraction === '' ? '' : `.${fraction}`;
   const minor = parseAmount(whole.replaceAll(',', '') + decimals, currency.scale);
-  // In most of Europe a single comma without a point is the decimal comma.
+  // In most of Europe, a single comma without a point is the decimal separator.
   const behindComma = /^\d+,(\d+)$/.exec(whole)?.[1] ?? '';
   if (behindComma !== '' && fraction === '' && behindComma.length <= currency.scale) {
     const other = parseAmount(whole.replace(',', '.'), currency.scale);
@@ -57,7 +57,8 @@ export function parseMoney(text: string, currency: Currency): bigint {
 }
 
 /**
- * Names may have digits and spaces, so a name is recognised by the space between it and the number.
+ * Removes a currency's name from the start or end of an amount. A name may contain digits and
+ * spaces, so it must be separated from the number by a space.
  */
 function withoutName(text: string, name: string): string {
   if (text.endsWith(` ${name}`)) return text.slice(0, -name.length - 1);

@@ -2,8 +2,8 @@ import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { decodeNote, type Note } from '../../client/note.ts';
 
 /**
- * Gives a stored note as the client would. `content` is null if the note is erased, and `valueDay` is
- * YYYYMMDD or 0.
+ * Decodes a stored transfer note into the client's `Note`. `content` is null if the note is erased,
+ * and `valueDay` is YYYYMMDD, or 0 for none.
  */
 export function storedNote(content: Uint8Array | null, valueDay: number): Note {
   const note =
@@ -13,7 +13,10 @@ export function storedNote(content: Uint8Array | null, valueDay: number): Note {
   return { ...note, valueDay: `${day.slice(0, 4)}-${day.slice(4, 6)}-${day.slice(6)}` };
 }
 
-/** Writes a note in one line. Texts are quoted, and nothing in them can steer a terminal. */
+/**
+ * Formats a transfer note on one line. Texts are quoted and their control characters escaped, so
+ * they can't manipulate a terminal.
+ */
 export function noteLine(note: Note): string {
   const { reference, text, partyName, partyAccount, metadata = {}, valueDay, erased } = note;
   const texts = { note: text, reference, party: partyName, 'party account': partyAccount };

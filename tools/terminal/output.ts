@@ -1,17 +1,17 @@
 import { once } from 'node:events';
 import { table } from './show.ts';
 
-/** Columns are aligned within this many rows. */
+/** Number of table rows that are buffered and aligned together. */
 const ROWS_AT_ONCE = 500;
 
-/** The reader has seen enough and closed the pipe, as `head` does. That is no failure. */
+/** Signals that the reader of stdout has closed the pipe, as `head` does. It is not a failure. */
 export class ClosedPipe extends Error {
   override readonly name = 'ClosedPipe';
 }
 
 /**
- * Runs `work`, which prints by `printLine`. If the reader closes the pipe, the work ends without an
- * error.
+ * Runs `work`, which prints with `printLine`. If the reader closes stdout, the work's signal is
+ * aborted and it ends without an error.
  */
 export async function printing(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
   const closed = new AbortController();
@@ -33,14 +33,17 @@ export function printLine(text: string, signal: AbortSignal): Promise<void> {
   return printText(`${text}\n`, signal);
 }
 
-/** Waits while the reader is behind. */
+/** Writes `text` to stdout, and waits while the pipe is full (backpressure). */
 export async function printText(text: string, signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   if (process.stdout.write(text)) return;
   await once(process.stdout, 'drain', { signal }).catch(() => signal.throwIfAborted());
 }
 
-/** Prints a table of any length, while its rows come. */
+/**
+ * Prints a table of any length as its rows arrive. `right` lists the indexes of right-aligned
+ * columns.
+ */
 export async function printTable(
   header: readonly string[],
   rows: AsyncIterable<readonly string[]>,

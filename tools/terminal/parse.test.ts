@@ -7,31 +7,31 @@ const POINTS = { number: 7, currency: 'Points', scale: 0 };
 const FAKE = { number: 8, currency: '978', scale: 1 };
 
 describe('an id', () => {
-  it('is whole: what a spreadsheet has left of one is refused, and says so', () => {
+  it('must be complete: one that a spreadsheet has rounded is refused with that reason', () => {
     expect(parseId('id', '4774183164085141504')).toBe(0x4241_4e4b_03f2_0000n);
     expect(() => parseId('id', '4.77418E+18')).toThrow('a spreadsheet has rounded it');
   });
 });
 
 describe('a ledger', () => {
-  it('is meant by its number, or by its name in any case', () => {
+  it('is found by its number, or by its name in any case', () => {
     expect(parseLedger([EUR, POINTS], '978')).toBe(EUR);
     expect(parseLedger([EUR, POINTS], 'eur')).toBe(EUR);
     expect(parseLedger([EUR, POINTS], 'POINTS')).toBe(POINTS);
     expect(parseLedger([FAKE, EUR], '978')).toBe(EUR);
   });
 
-  it('is never meant by a name that is a number', () => {
+  it('is never found by a name that is a number', () => {
     expect(() => parseLedger([{ ...POINTS, currency: '414' }, EUR], '414')).toThrow(
       'there is no ledger 414; known are 7 (414), 978 (EUR)',
     );
   });
 
-  it("is, where several have a currency's code, the one with the currency's number", () => {
+  it("is the one with the currency's ISO number, if several are named by its code", () => {
     expect(parseLedger([{ ...EUR, number: 11 }, EUR, { ...EUR, number: 1_978 }], 'eur')).toBe(EUR);
   });
 
-  it('is meant by its currency if no other has that, and others are never left out silently', () => {
+  it('is found by its currency if that is unique, and other matches are never ignored silently', () => {
     const warned = vi.spyOn(console, 'error').mockImplementation(() => {});
     const bank = { number: 7_001, currency: 'minibank', scale: 2, currencyCode: 'EUR' };
     const other = { number: 7_002, currency: 'maxibank-EUR', scale: 2 };
@@ -46,7 +46,7 @@ describe('a ledger', () => {
     warned.mockRestore();
   });
 
-  it('is asked for again if it is not known, or if several have that name', () => {
+  it('is refused if it is unknown, or if several have that name', () => {
     expect(() => parseLedger([EUR, POINTS], '5')).toThrow(
       'there is no ledger 5; known are 978 (EUR), 7 (Points)',
     );

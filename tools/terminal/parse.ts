@@ -11,16 +11,19 @@ const U128_MAX = 2n ** 128n - 1n;
 
 export { formatId } from '../../client/id.ts';
 
-/** A cluster may have thousands of ledgers, which no message can list. */
+/** Maximum number of ledgers that a message lists. A cluster may have thousands. */
 const LEDGERS_NAMED_MAX = 12;
 
-/** Reads a u128, or a number up to `max`, in decimal or as hex with 0x. */
+/**
+ * Parses a u128, or a number up to `max`, in decimal or as hex with 0x. Throws a `MisuseError` that
+ * names `what`.
+ */
 export function parseId(what: string, text: string, max = U128_MAX): bigint {
   try {
     const id = parseU128(text);
     if (id <= max) return id;
   } catch {
-    // The text below says more about what a person has typed.
+    // The message below is more helpful for typed input.
   }
   const limit = `2^${max.toString(2).length}`;
   const why = /^\d[\d.,]*E\+?\d+$/i.test(text) ? ': a spreadsheet has rounded it' : '';
@@ -45,7 +48,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   h: 3_600_000,
 };
 
-/** Gives a duration above 0 in ms. */
+/** Parses a positive duration such as 500ms, 60s, 5m or 24h into ms. */
 export function parseDuration(what: string, text: string): number {
   const parts = /^(\d+(?:\.\d+)?)(ms|s|m|min|h)$/.exec(text);
   const ms = parts === null ? 0 : Number(parts[1]) * UNIT_MS[parts[2]!]!;
@@ -62,15 +65,15 @@ export function checkListen(what: string, text: string | undefined): void {
     throw new MisuseError(`${what} takes host:port, got '${text}'`);
 }
 
-/** A command may read the same flag several times, and gives each warning once. */
+/** Warnings already printed, because a command may parse the same flag several times. */
 const WARNED = new Set<string>();
 
 /**
- * Finds a ledger by its number, its name in any case, or else its currency. Warns if a name such as
- * EUR is also the currency of other ledgers.
+ * Finds a ledger by its number, by its name in any case, or else by its currency. Warns if a name
+ * such as EUR is also the currency of other ledgers.
  *
- * Digits never mean a name: a ledger of an older cluster may have a name that is the number of a
- * later one. Such clusters may also have two ledgers of one name.
+ * Digits are never taken as a name, because an older cluster may have a ledger whose name is
+ * another ledger's number. Such clusters may also have two ledgers with one name.
  */
 export function parseLedger(ledgers: readonly Ledger[], text: string): Ledger {
   const name = comparableName(text);
@@ -101,10 +104,10 @@ function ledgersText(ledgers: readonly Ledger[]): string {
   return `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-/** Reads an amount in the ledger's form, which may not be below 0. */
+/** Parses a non-negative amount in the ledger's currency into minor units. Throws `MisuseError`. */
 export function parseAmount(text: string, ledger: Ledger, what = 'amount'): bigint {
   const { currency: name, number, scale } = ledger;
-  // The ledger's name may stand in place of its currency.
+  // The ledger's name may be written instead of its currency.
   const isNamed = text.trim().startsWith(`${name} `) || text.trim().endsWith(` ${name}`);
   const code = isNamed ? name : currencyOf(ledger);
   const minor = misuseOnError(what, () => parseMoney(text, { code, numeric: number, scale }));
@@ -120,7 +123,7 @@ export function parseShare(what: string, text: string): number {
   throw new MisuseError(`${what} takes a share from 0 to 1, got '${text}'`);
 }
 
-/** Gathers the values of an option that may be given several times. */
+/** Collects the values of a command-line option that may be repeated. */
 export function addValue(value: string, values: readonly string[] = []): readonly string[] {
   return [...values, value];
 }

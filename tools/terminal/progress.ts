@@ -1,24 +1,24 @@
 import ora, { type Ora } from 'ora';
 
-/** Without a terminal a line shows the progress this often. */
+/** Interval between progress lines when there is no spinner, as when stderr is not a terminal. */
 const PLAIN_EVERY_MS = 5_000;
 
 /**
- * Shows on stderr what a long command is doing: by a live line on a terminal, and by plain lines
- * elsewhere.
+ * Shows a long command's progress on stderr: with a spinner on a terminal, and as ordinary lines
+ * otherwise.
  */
 export class Progress {
   readonly #spinner: Ora | null;
   #plainDueMs = 0;
 
-  /** `plain` avoids the live line on a terminal to which others write as well. */
+  /** `plain` disables the spinner, for a terminal that other processes also write to. */
   constructor({ plain = false } = {}) {
-    // Some tools make terminals without columns, which have no room for a live line.
+    // Some tools create terminals with 0 columns, where a spinner can't be drawn.
     const { isTTY, columns } = process.stderr;
     this.#spinner = !plain && isTTY && columns > 0 ? ora({ stream: process.stderr }) : null;
   }
 
-  /** Begins a new step, and marks the one before it as done. */
+  /** Starts a new step, and marks the previous one as done. */
   step(text: string): void {
     this.done();
     this.#plainDueMs = performance.now() + PLAIN_EVERY_MS;
@@ -26,7 +26,10 @@ export class Progress {
     else this.#spinner.start(text);
   }
 
-  /** Shows how far the step is. */
+  /**
+   * Updates the current step's progress text. Without a spinner, prints at most one line per
+   * `PLAIN_EVERY_MS`.
+   */
   update(text: string): void {
     if (this.#spinner !== null) {
       this.#spinner.text = text;
@@ -56,7 +59,7 @@ export class Progress {
   }
 }
 
-/** Shows the progress of `work` until it ends. Its last step is marked as done if it succeeds. */
+/** Runs `work` with a progress display. Its last step is marked as done if it succeeds. */
 export async function withProgress<T>(work: (progress: Progress) => T | Promise<T>): Promise<T> {
   const progress = new Progress();
   try {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { toJson } from './show.ts';
 
-it('gives amounts and times as text whatever their size, and ids as they are typed', () => {
+it('writes amounts and times as text whatever their size, and ids as they are typed', () => {
   const text = toJson({
     id: 7n,
     debitAccountId: 2n ** 64n,

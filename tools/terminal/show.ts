@@ -4,14 +4,12 @@ import { jsonReplacer } from '../../client/json.ts';
 import { AccountFlag } from '../../client/types.ts';
 import { formatMoney } from './money.ts';
 
-/** Writes a value as one line of JSON, in which ids have the form that the command line takes. */
+/** Serializes a value as one line of JSON, with ids in the form that the command line accepts. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value, jsonReplacer);
 }
 
-/**
- * Writes an amount in the ledger's currency, or in plain minor units if the ledger is not known.
- */
+/** Formats an amount in its ledger's currency, or as bare minor units if the ledger is unknown. */
 export function amountText(
   { ledgers }: { readonly ledgers: readonly Ledger[] },
   ledger: number,
@@ -22,7 +20,7 @@ export function amountText(
   return formatMoney(minor, { code: currencyOf(known), numeric: ledger, scale: known.scale });
 }
 
-/** Gives the lines that show an account's balances. */
+/** Returns the lines of text that show an account's balances. */
 export function balanceLines(
   of: Parameters<typeof availableOf>[0],
   amount: (minor: bigint) => string,
@@ -40,7 +38,7 @@ export function balanceLines(
   ];
 }
 
-/** Describes the part of an account's balances that is only reserved, if there is any. */
+/** Describes an account's pending debits and credits, omitting those that are 0. */
 export function pendingTexts(
   { debitsPending, creditsPending }: Balances,
   amount: (minor: bigint) => string,
@@ -55,7 +53,7 @@ const WIDE =
   /(?![\uff61-\uffdc])[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u33ff\ufe30-\ufe4f\uff01-\uff60\uffe0-\uffe6]/gu;
 const NO_WIDTH = /[\p{Mn}\p{Me}\p{Cf}]/gu;
 
-/** Counts the columns that a text takes in a terminal, where East Asian characters take two. */
+/** Returns the width of `text` in terminal columns. East Asian characters take 2. */
 export function widthOf(text: string): number {
   return text
     .replace(NO_WIDTH, '')
@@ -63,7 +61,9 @@ export function widthOf(text: string): number {
     .replace(/[\u{10000}-\u{10ffff}]/gu, ' ').length;
 }
 
-/** Writes a table with columns that are aligned to the left, except those with an index in `right`. */
+/**
+ * Formats rows as a text table. Columns are left-aligned, except those whose index is in `right`.
+ */
 export function table(rows: readonly (readonly string[])[], right: readonly number[] = []): string {
   const widths: number[] = [];
   for (const row of rows) {
@@ -84,7 +84,7 @@ export function table(rows: readonly (readonly string[])[], right: readonly numb
     .join('\n');
 }
 
-/** Writes a duration that fits into a column. */
+/** Formats a duration briefly, in seconds, minutes or hours, for a table column. */
 export function ageText(ageMs: number): string {
   const seconds = ageMs / 1_000;
   if (seconds < 120) return `${seconds.toFixed(1)} s`;
@@ -92,8 +92,8 @@ export function ageText(ageMs: number): string {
 }
 
 /**
- * Writes a time to the nanosecond, because the transfers of a batch share their millisecond. The
- * text can be used to ask for the transfer.
+ * Formats a timestamp as ISO 8601 with nanoseconds, because the transfers of a batch share their
+ * millisecond. The text can be used to query for the transfer.
  */
 export function timeText(timestampNs: bigint): string {
   const second = new Date(Number(timestampNs / 1_000_000_000n) * 1_000).toISOString().slice(0, 19);

@@ -27,7 +27,7 @@ describe('a time', () => {
     ['2026-01-31T23:59:59Z', '2026-02-01T00:00:00Z'],
     ['2026-01-31T23:59:59.9Z', '2026-02-01T00:00:00Z'],
     ['2026-02-01T07:59+08:00', '2026-02-01T00:00:00Z'],
-  ])('that ends with %s holds all of it', (text, next) => {
+  ])('that ends with %s includes all of it', (text, next) => {
     expect(parseTimestamp('--to', text, 'end')).toBe(ns(next) - 1n);
   });
 
@@ -56,7 +56,7 @@ describe('a time', () => {
     '2026-01-01T00:00:00+08:60',
     '2026-01-01+08:00',
     '2026-01-01T00:00:00.0000000001Z',
-  ])('is not %j, and the form that is wanted is said', (text) => {
+  ])('is not %j, and the error shows the expected form', (text) => {
     expect(() => parseTimestamp('--at', text)).toThrow(
       /^--at: '.*' is not a time: write a day such as/,
     );

@@ -4,8 +4,8 @@ const TIMESTAMP_MAX = 2n ** 63n - 1n;
 const NS_PER_SECOND = 1_000_000_000n;
 
 /**
- * No smaller number is accepted as nanoseconds: seconds, milliseconds and days without hyphens are
- * all far below it.
+ * Smallest bare number that is accepted as a timestamp in ns. Seconds, milliseconds and dates
+ * without hyphens are all far below it, so they can't be mistaken for one.
  */
 const YEAR_2000_NS = 946_684_800n * NS_PER_SECOND;
 const TIME =
@@ -14,15 +14,16 @@ const DAY_WITHOUT_HYPHENS = /^(\d{4})(\d\d)(\d\d)$/;
 const FORM =
   'write a day such as 2026-01-31, a time such as 2026-01-31T12:00:00Z or 2026-01-31T20:00:00+08:00, or nanoseconds since 1970';
 
-/** The nanoseconds that a text stands for, from the first to the last. */
+/** The range of nanoseconds that a typed time denotes, such as a whole day or minute. */
 interface Span {
   readonly startNs: bigint;
   readonly lengthNs: bigint;
 }
 
 /**
- * Reads any time that a person types. It means a span: a day in UTC, a minute, a second, or the
- * length of its last decimal. `edge` chooses the first or the last nanosecond of the span.
+ * Parses a typed time into ns since 1970. The text denotes a range according to its precision: a
+ * UTC day, a minute, a second, or its last decimal. `edge` selects the range's first or last
+ * nanosecond.
  */
 export function parseTimestamp(
   what: string,
@@ -37,7 +38,7 @@ export function parseTimestamp(
   throw new MisuseError(`${what}: '${text}' is not between 1970 and 2262`);
 }
 
-/** Eight digits are a day in the basic form of ISO 8601. */
+/** Whether `text` is 8 digits, which are read as a date in the ISO 8601 basic format (YYYYMMDD). */
 export function isDay(text: string): boolean {
   return DAY_WITHOUT_HYPHENS.test(text);
 }
@@ -52,7 +53,7 @@ function spanOf(text: string): Span | null {
   const [, day, minute, second, decimals, offset] = parts;
   const whole = `${day}T${minute ?? '00:00'}:${second ?? '00'}`;
   const ms = Date.parse(`${whole}Z`);
-  // Date.parse turns 31 February into 3 March, so a time must give the same text again.
+  // Date.parse turns 31 February into 3 March, so check that the time round-trips.
   if (Number.isNaN(ms) || new Date(ms).toISOString() !== `${whole}.000Z`) return null;
   const aheadS = offsetSeconds(offset ?? 'Z');
   if (aheadS === null) return null;
@@ -65,7 +66,7 @@ function spanOf(text: string): Span | null {
   return { startNs, lengthNs: lengthS * NS_PER_SECOND };
 }
 
-/** Gives how far a clock is ahead of UTC. Gives null for an offset that no place on earth has. */
+/** Parses a UTC offset such as +08:00 into seconds. Returns null if it is out of range. */
 function offsetSeconds(offset: string): number | null {
   if (offset === 'Z') return 0;
   const hours = Number(offset.slice(1, 3));
@@ -74,7 +75,10 @@ function offsetSeconds(offset: string): number | null {
   return (offset.startsWith('-') ? -1 : 1) * (hours * 3_600 + minutes * 60);
 }
 
-/** Guesses the unit of a number that can't be nanoseconds. */
+/**
+ * Returns a hint for an error message if a number looks like seconds, milliseconds or microseconds
+ * since 1970, otherwise ''.
+ */
 function hintOf(text: string): string {
   if (!/^\d{10}(\d{3}){0,2}$/.test(text)) return '';
   const ms = Number(text.slice(0, 10)) * 1_000;

@@ -18,7 +18,10 @@ import { MisuseError } from '../../terminal/exit.ts';
 
 type Members = Pick<Topology, 'servers' | 'zones' | 'roster'>;
 
-/** Throws `MisuseError` unless this process can give the server another id through this file. */
+/**
+ * Throws `MisuseError` unless this process can change the server's id by rewriting the
+ * configuration `file`.
+ */
 export function assertRewritable(file: string, config: ServerConfig): void {
   const { server, servers } = readJsonFile(file) as Partial<ServerConfig>;
   if (server !== config.server || servers === undefined) {
@@ -36,20 +39,21 @@ export function assertRewritable(file: string, config: ServerConfig): void {
 }
 
 /**
- * Makes the file that of member `id`, which joins. It names the members of today, for the server
- * must know whichever of them leads. All other settings stay, and so do owner and mode.
+ * Atomically rewrites a configuration file for the joining member `id`. It lists the current
+ * members, because the server must know whichever of them leads. All other settings, and the file's
+ * owner and mode, are kept.
  */
 export function rewriteConfig(file: string, config: ServerConfig, id: number, now: Members): void {
   const servers = now.servers.map((member, i): ServerRow => {
     const { zone, address, peerAddress } = member;
-    // A server that has replaced another one has its address and its certificate.
+    // A replacement server has the address and certificate of the one that it replaced.
     const known = config.servers.find((row) => row.peerAddress === peerAddress);
     const certName = now.roster?.certNames[i] ?? known?.certName;
     const isNamed = config.tls !== undefined && certName !== undefined;
     return { id: member.id, zone, address, peerAddress, ...(isNamed && { certName }) };
   });
   const zones = now.zones.map(({ name, city, leaderWeight }) => {
-    // A server of 0.1.0 tells no city.
+    // A server of release 0.1.0 reports no city.
     const cityHere = config.zones.find((zone) => zone.name === name)?.city;
     return { name, city: city || (cityHere ?? name), leaderWeight };
   });

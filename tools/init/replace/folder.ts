@@ -17,21 +17,25 @@ import {
 import { NodeDisk } from '../../../server/system/files/disk.ts';
 import { syncPath } from '../../../server/system/files/sync-path.ts';
 
-/** A server that its supervisor starts again and again holds the folder for a moment each time. */
+/**
+ * Number of attempts to lock the data folder. A server in a restart loop holds the lock briefly
+ * each time.
+ */
 const LOCK_TRIES = 100;
 const LOCK_PAUSE_MS = 100;
 
 /**
- * Throws `data_folder_missing`, `data_folder_locked` or `data_present` unless the folder is on a new
- * disk. A server may have been started on it already, as long as it has got no entry.
+ * Throws `data_folder_missing`, `data_folder_locked` or `data_present` unless the data folder is
+ * blank, as on a new disk. A server may have been started on it, as long as it received no log
+ * entry.
  */
 export async function assertBlank(folder: string): Promise<void> {
   await whileBlank(folder, () => {});
 }
 
 /**
- * Makes a blank folder fit for a new server. What a refused server has left is moved into a folder
- * within, and nothing is deleted. Fails as `assertBlank` does.
+ * Prepares a blank data folder for a new server id, by moving whatever a refused server left there
+ * into a subfolder. Nothing is deleted. Throws as `assertBlank` does.
  */
 export async function setAside(folder: string): Promise<void> {
   await whileBlank(folder, ({ server }) => {
@@ -39,14 +43,18 @@ export async function setAside(folder: string): Promise<void> {
     const move = (name: string) => renameSync(join(folder, name), join(aside, name));
     const names = readdirSync(folder).filter(needsIdentity);
     for (const name of names) if (name !== IDENTITY_FILE) move(name);
-    // The identity goes last: no new server takes the folder before, and a second run goes on.
+    // Move the identity file last: until then no new server accepts the folder, and a rerun can
+    // continue.
     syncPath(folder);
     move(IDENTITY_FILE);
     syncPath(folder);
   });
 }
 
-/** Calls `use` under the folder's lock, unless no server has ever been started on it. */
+/**
+ * Throws unless the data folder has no log entries. If a server has been started on it, calls `use`
+ * with that server's identity while holding the folder's lock.
+ */
 async function whileBlank(folder: string, use: (identity: LogIdentity) => void): Promise<void> {
   if (!existsSync(folder)) {
     const text = `data_folder_missing: there is no ${folder}; run this on the server's machine, once the new disk is mounted there`;

@@ -10,19 +10,20 @@ import type { Progress } from '../../terminal/progress.ts';
 
 const POLL_MS = 250;
 /**
- * This many ids are tried. Another replacement may take one first, and servers up to 0.2.0 don't
- * tell which were used.
+ * Maximum number of server ids to try. A concurrent replacement may take one first, and servers up
+ * to release 0.2.0 don't report which ids were used.
  */
 const IDS_TRIED_MAX = 64;
 
+/** What is needed to change a cluster's membership and wait for the result. */
 export interface Changing {
   readonly client: Pick<EvenkeelClient, 'topology' | 'grants' | 'addServer' | 'removeServers'>;
   readonly progress: Pick<Progress, 'step' | 'update' | 'note'>;
-  /** Each change may take this long, the wait for a second person included. */
+  /** Timeout for each membership change, including any wait for a second person's approval. */
   readonly timeoutMs: number;
 }
 
-/** Resolves once the server is no member. It may have been removed before. */
+/** Removes a server from the cluster, and resolves once it is not a member. Idempotent. */
 export async function removeMember(changing: Changing, id: number): Promise<void> {
   await change(
     changing,
@@ -33,8 +34,8 @@ export async function removeMember(changing: Changing, id: number): Promise<void
 }
 
 /**
- * Gives the id of the member that has the place of the removed server `former`, and adds one if
- * there is none yet. A second run asks for the same id, so that it finds its request again.
+ * Returns the id of the member at the address of the removed server `former`, adding one if there
+ * is none yet. A rerun requests the same id, so that it finds its pending approval request again.
  */
 export async function addSuccessor(changing: Changing, former: ClusterServer): Promise<number> {
   const { client } = changing;
@@ -63,7 +64,10 @@ export async function addSuccessor(changing: Changing, former: ClusterServer): P
   );
 }
 
-/** Asks for a change unless it is made, and gives the first topology that shows it. */
+/**
+ * Requests a membership change unless `isMade` already holds, waits for it, and returns the first
+ * topology that shows it.
+ */
 async function change(
   { client, progress, timeoutMs }: Changing,
   what: string,
@@ -73,7 +77,8 @@ async function change(
   const untilMs = performance.now() + timeoutMs;
   let asked: Asked | null = null;
   for (;;) {
-    // The list of requests is read first: that brings the server level with the registry.
+    // Read the list of approval requests first, because that makes the server catch up with the
+    // registry.
     const isDropped = asked?.request !== undefined && !(await waits(client, asked.request));
     const topology = await client.topology();
     if (isMade(topology)) return topology;
@@ -100,10 +105,11 @@ async function change(
   }
 }
 
+/** The state of a requested membership change that has not taken effect yet. */
 interface Asked {
   readonly waitsFor: string;
   readonly mustRepeat?: true;
-  /** A second person must approve the request with this number. */
+  /** Number of the approval request that a second person must approve, if the change needs one. */
   readonly request?: number;
 }
 
@@ -125,7 +131,7 @@ async function outcomeOf(ask: () => Promise<void>, isMade: () => Promise<boolean
         hint: "they must be able to commit without this one, which 'evenkeel status' shows; then run this again",
       });
     }
-    // A try whose answer was lost may have made the change.
+    // An earlier attempt whose response was lost may have made the change.
     if (!['member_exists', 'member_unknown'].includes(reason) || !(await isMade())) throw error;
   }
   return { waitsFor: 'the registry has yet to show it' };
@@ -136,7 +142,7 @@ async function waits(client: Changing['client'], request: number): Promise<boole
   return waiting.some(({ number }) => number === request);
 }
 
-/** Servers begin the text of a refusal with its reason. */
+/** Returns the reason code with which a server's error message begins, or '' if there is none. */
 function reasonOf(error: unknown): string {
   return error instanceof ClientError ? (/^\[\w+\] (\w+): /.exec(error.message)?.[1] ?? '') : '';
 }

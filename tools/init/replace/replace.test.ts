@@ -119,7 +119,7 @@ test('a run that is killed at any call is completed by the next one', async () =
   }
 });
 
-test('what a refused start has left is set aside, and the new server takes the folder', async () => {
+test('files left by a refused start are set aside, and the new server takes the folder', async () => {
   const { folder, replace } = world();
   await run(folder, 3, false);
   await replace();
@@ -185,7 +185,7 @@ test.each(['member_exists: server 4 is a member already', 'approval_needed: requ
   },
 );
 
-test('servers that commit nothing are named as the cause, and no step is called done', async () => {
+test("servers that can't commit are named as the cause, and no step is reported as done", async () => {
   const { client, replace } = world();
   const steps: string[] = [];
   const cause = new ClientError('outcome_unknown', 'it may be booked: ask again with the same id');

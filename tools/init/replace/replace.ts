@@ -1,12 +1,12 @@
 /**
  * Replaces a server whose disk is lost by a new one with the same addresses and certificate.
  *
- * The old id is removed and a new one is added, by the ordinary entries of the registry. So the
- * empty replica never votes or counts under the id whose promises it has forgotten, and servers of
- * older releases follow along. Removing first loses nothing: the server that goes is dead already.
+ * The old id is removed and a new one added, through ordinary membership changes. So the empty
+ * replica never votes or counts under the id whose Raft state it has lost, and servers of older
+ * releases can take part. Removing first loses nothing, because the old server is already dead.
  *
- * No journal is kept. The members, the configuration and the data folder show which steps are done,
- * so a run that was killed is repeated with the same words.
+ * There is no journal. The membership, the configuration and the data folder show which steps are
+ * done, so an interrupted run is resumed by repeating the command.
  */
 import type { Topology } from '../../../client/index.ts';
 import type { ServerConfig } from '../../../server/system/config/config.ts';
@@ -20,13 +20,19 @@ export interface Replacing extends Changing {
   readonly formerId: number;
   readonly file: string;
   readonly config: ServerConfig;
-  /** This is null if the data folder is on another machine, and the operator vouches for its loss. */
+  /**
+   * The server's data folder. Null if it is on another machine, and the operator confirms that it
+   * is lost.
+   */
   readonly folder: string | null;
-  /** Gives the view of the server at this address, or null if none answers. */
+  /** Returns the topology reported by the server at `address`, or null if none answers. */
   readonly ask: (address: string) => Promise<Topology | null>;
 }
 
-/** Gives the id of the new server, once that is a member and may be started. */
+/**
+ * Replaces a server whose disk is lost by a new member at the same address. Returns the new id once
+ * the server may be started. Idempotent.
+ */
 export async function replaceServer(replacing: Replacing): Promise<number> {
   const { client, formerId, file, config, folder, progress } = replacing;
   const own = config.servers.find(({ id }) => id === config.server)!;
@@ -36,7 +42,7 @@ export async function replaceServer(replacing: Replacing): Promise<number> {
   const isConfigured = hasSuccessor && config.server === holderId;
   if (isConfigured && (folder === null || identityOf(folder)?.server === holderId)) return holderId;
 
-  // A server that was started on the new disk knows no registry, and is refused by its peers.
+  // A server that was started on the new disk has no registry data, and its peers refuse it.
   const answer = await replacing.ask(own.address);
   if (answer !== null && answer.zones.length > 0) {
     throw new FailedError(
@@ -55,12 +61,15 @@ export async function replaceServer(replacing: Replacing): Promise<number> {
   const id = await addSuccessor(replacing, { ...own, id: formerId });
   progress.step(`preparing ${file} for server ${id}`);
   if (!isConfigured) rewriteConfig(file, config, id, await client.topology());
-  // A supervisor may have started the new server already.
+  // A process supervisor may have started the new server already.
   if (folder !== null && (identityOf(folder)?.server ?? id) !== id) await setAside(folder);
   return id;
 }
 
-/** Gives the member at the configured address. Throws if the id or the file is the wrong one. */
+/**
+ * Returns the id of the member at the configured peer address, if any. Throws if the server id or
+ * the configuration file is the wrong one.
+ */
 function checkedHolder(
   { formerId, file, config }: Replacing,
   { clusterId, servers, roster }: Topology,
@@ -78,7 +87,7 @@ function checkedHolder(
     );
   }
   const isMisplaced = former !== undefined && former !== holder;
-  // Successors have higher ids, and their files have `join`.
+  // Replacement servers have higher ids, and their configurations have `join`.
   const isFounderHere = holder?.id === config.server && !config.join;
   const isOtherHere =
     former === undefined && holder !== undefined && (holder.id < formerId || isFounderHere);

@@ -78,7 +78,7 @@ describe('a file is read', () => {
     expect(await read('20260131;1,5;7\n', form)).toEqual(['1 7 2026-01-31 150']);
   });
 
-  test('with the lines of its rows, behind titles, line ends in fields and a second header', async () => {
+  test("with its rows' line numbers, despite titles, line ends in fields and a second header", async () => {
     const header = 'account,note,day,balance';
     const lines = [
       '"Balances',
@@ -93,7 +93,7 @@ describe('a file is read', () => {
     expect(await read(lines.join('\r\n'))).toEqual(['4 1 2026-01-31 100', '8 2 2026-01-31 200']);
   });
 
-  test('in pieces, wherever these cut a line end', async () => {
+  test('in chunks, wherever they split a line end', async () => {
     const row = (i: number) => `${10_000 + i},20260131,1.00\r\n`;
     // The first piece of 65,536 bytes ends between the two characters of a line end.
     const rows = Array.from({ length: 3_200 }, (_, i) => row(i)).join('');
@@ -102,7 +102,7 @@ describe('a file is read', () => {
     expect(await read(`${header}${rows}`)).toContain('3201 13199 2026-01-31 100');
   });
 
-  test('in pieces, wherever these cut a field of several lines', async () => {
+  test('in chunks, wherever they split a field of several lines', async () => {
     const rows = `1,20260131,1,"${'a\n'.repeat(999)}"\n`.repeat(70);
     const got = await read(`account,day,balance,note\n${rows}2,20260131,2`);
     expect(got).toHaveLength(71);
@@ -171,7 +171,7 @@ test.each(['0012345', '12-345', '12 345', '12,345', '12345.0', "'12345", '="0123
   },
 );
 
-test('a later row shows what an earlier one means', async () => {
+test('a later row resolves the notation of an earlier one', async () => {
   expect(await read(`${HEADER}1;02/03/2026;1.230\n1;02/13/2026;0,50\n`)).toEqual([
     '2 1 2026-02-03 123000',
     '3 1 2026-02-13 50',
@@ -356,12 +356,12 @@ describe('an encoding', () => {
     expect(await amounts(file, { encoding: 'windows-1252' })).toEqual([100, 300, 500]);
   });
 
-  test('that takes a bar for the rest of a letter does not move the columns', async () => {
+  test('that reads "|" as part of a character does not shift the columns', async () => {
     const file = bytes(`account|day|name|balance|limit\n1|20260112|\xcd|1|2\n2|20260112|A|3|4\n`);
     expect(await amounts(file, { encoding: 'gbk' })).toMatch(/:2: .* a field is missing/);
   });
 
-  test('is named where a cell makes no sense in it', async () => {
+  test('is named in the error if a cell is invalid in it', async () => {
     const file = bytes(`${HEADER}1;20260131;5\xfe\n`);
     expect(await amounts(file)).toMatch(/:2: column balance: .*read as .*give --encoding/);
   });
@@ -482,7 +482,7 @@ describe('the lines of a report', () => {
     expect(await amounts(file)).toEqual([10000, -3000, 100]);
   });
 
-  test('titles are told, and hide no row', async () => {
+  test('titles are reported, and hide no row', async () => {
     const titles = 'A note for the reader\n'.repeat(24);
     expect(await amounts(titles + header + rows)).toEqual([10000, -3000]);
     expect(notes).toEqual(['old.csv:25: left out the 24 lines above this header']);
@@ -490,7 +490,7 @@ describe('the lines of a report', () => {
     expect(await amounts('Note\n'.repeat(1_000) + header)).toMatch(/in the first 1000 lines/);
   });
 
-  test('are counted from the 101st on', async () => {
+  test('are only counted once 100 have been reported', async () => {
     await read(header + `${last}Subtotal,,,1.00\n`.repeat(103));
     expect(notes.slice(100)).toEqual(['old.csv: left out 3 more lines, each as a total']);
   });

@@ -26,17 +26,21 @@ import {
 } from './cells.ts';
 import { Custom } from './custom.ts';
 
-/** What the command line says of the old core's files. */
+/**
+ * Command-line options that describe the balance files exported from the old core banking system.
+ */
 export interface FileForm {
   readonly ledger: Ledger;
   readonly accountColumn: string;
   readonly balanceColumn: string;
-  /** A column that has the balance's side. */
+  /** Name of a column that says whether the balance is a debit or a credit. */
   readonly sideColumn?: string | undefined;
-  /** These two together take the place of `balanceColumn`. */
+  /**
+   * Name of a column of debit balances. Together with `creditColumn` it replaces `balanceColumn`.
+   */
   readonly debitColumn?: string | undefined;
   readonly creditColumn?: string | undefined;
-  /** The name of the column that has the day, or the day of all rows. */
+  /** Name of the date column, or one day that applies to all rows. */
   readonly day: string | Day;
   readonly currencyColumn?: string | undefined;
   readonly encoding?: string | undefined;
@@ -48,12 +52,12 @@ export interface FileForm {
 
 type Content = 'account' | 'balance' | 'debit' | 'credit' | 'side' | 'day' | 'currency';
 
-/** A row with the file in which it stands. */
+/** A CSV row, with the index of its file. */
 interface Place extends Pick<Row, 'line' | 'fields'> {
   readonly file: number;
 }
 
-/** The balance, or what one of the columns for debit and credit adds to it. */
+/** One amount cell of a row: the balance, or the debit or credit column that contributes to it. */
 interface Part {
   readonly column: Content;
   readonly amount: Readings<DecimalMark, Written>;
@@ -68,9 +72,12 @@ interface Entry {
   readonly date: Day | Readings<DateOrder, Day>;
 }
 
-/** This many rows wait for a later one to show what their amounts or dates mean. */
+/**
+ * Maximum number of rows held back until a later row resolves their ambiguous decimal mark or date
+ * order.
+ */
 const WAITING_MAX = 100_000;
-/** The cache of dates is emptied at this size, which only a file of nonsense reaches. */
+/** Size at which the cache of parsed dates is cleared. Only a nonsensical file reaches it. */
 const DATES_MAX = 100_000;
 const CURRENCIES_NAMED_MAX = 10;
 const EXPECTED: Readonly<Record<Content, string>> = {
@@ -86,8 +93,9 @@ const SIDE_NAMES =
   /^(?:side|sign|d[_/]?c|c[_/]?d|dr[_/]?cr|cr[_/]?dr|s[_/]?h|(?:余额)?方向|借[_/]?贷.*)$/;
 
 /**
- * Hands all balances of the files to `take`, in any order, and gives notes for the user on all that
- * was left out. Throws `FileError` for the first fault.
+ * Reads the balance files of the old core banking system, and passes each balance to `take`, in no
+ * particular order. Returns messages for the user about everything that was skipped. Throws
+ * `FileError` at the first error.
  */
 export async function readBalances(
   paths: readonly string[],
@@ -125,7 +133,7 @@ class Reader {
   readonly #form: FileForm;
   readonly #take: (balance: OldBalance) => void;
   readonly #columns: ReadonlyMap<Content, Wanted>;
-  /** The contents in the order of a row's fields. */
+  /** What each field of a row contains, in field order. */
   readonly #contents: readonly Content[];
   readonly #signs: RegExp;
   readonly #decimal: Custom<DecimalMark>;
@@ -171,7 +179,9 @@ class Reader {
     return [...notes, `${path}: the column ${shown(side)} is not read: ${todo}`];
   }
 
-  /** Makes the checks that need all rows, and gives a note on those of other currencies. */
+  /**
+   * Runs the checks that need all rows. Returns a message if rows in other currencies were skipped.
+   */
   end(): string[] {
     this.#settleWaiting();
     for (const sums of this.#sums) {
@@ -195,7 +205,7 @@ class Reader {
     }
     const account = this.#read(place, 'account', accountOf);
     const parts = this.#partsOf(place);
-    // Two empty columns are a balance of 0, but two that are missing are a row cut short.
+    // Two empty cells mean a balance of 0, but missing cells mean a truncated row.
     if (parts.length === 2 && parts.every(({ column }) => this.#cell(place, column) === '')) {
       const cut = parts.find(({ column }) => isCut(this.#contents.indexOf(column)));
       if (cut !== undefined) throw this.#refusal(place, cut.column, 'the row ends before it');
@@ -231,7 +241,10 @@ class Reader {
     return date;
   }
 
-  /** Takes the rows that have waited. Refuses the first whose meaning is still open. */
+  /**
+   * Emits the rows that were held back as ambiguous. Throws for the first one that is still
+   * ambiguous.
+   */
   #settleWaiting(): void {
     for (const entry of this.#waiting.splice(0)) {
       const open = this.#settle(entry);
@@ -241,7 +254,7 @@ class Reader {
     }
   }
 
-  /** Takes the row and gives null, or gives the column whose meaning is open. */
+  /** Emits the row's balance and returns null, or returns the column that is still ambiguous. */
   #settle({ place, section, account, parts, date }: Entry): Content | null {
     const balance = this.#balanceOf(place, parts);
     if (typeof balance !== 'bigint') return balance;
@@ -253,7 +266,9 @@ class Reader {
     return null;
   }
 
-  /** Gives the balance, or the column whose meaning is open. */
+  /**
+   * Returns the row's balance in minor units, or the column whose decimal mark is still ambiguous.
+   */
   #balanceOf(place: Place, parts: readonly Part[]): bigint | Content {
     const { ledger, isMinorUnits, positive } = this.#form;
     const scale = isMinorUnits ? 0 : ledger.scale;
@@ -268,10 +283,13 @@ class Reader {
     return balance;
   }
 
-  /** Gives what a line without an account would add up, or null if it can't be a total. */
+  /**
+   * Interprets a line without an account number as a total. Returns its amount and the minimum
+   * number of rows that it must cover, or null if it can't be a total.
+   */
   #claimOf(place: Place): Section | null {
     const hasDay = /\d/.test(this.#cell(place, 'day'));
-    // With a day and a name it is the row of an account such as SUSPENSE.
+    // With a date and a name, it is the row of a named account such as SUSPENSE.
     const account = this.#cell(place, 'account');
     if (hasDay && !/^(?:null)?$/i.test(account) && !hasTotalWord(account)) return null;
     try {
@@ -279,7 +297,7 @@ class Reader {
         part.mark === 'none' ? { ...part, mark: null } : part,
       );
       const sum = this.#balanceOf(place, parts);
-      // One row says little, because its neighbour may have the same balance.
+      // Matching a single row proves little, because neighbouring accounts may have equal balances.
       const isLikely = hasTotalWord(account) || (!hasDay && this.#columns.has('day'));
       return typeof sum === 'bigint' ? { sum, rows: isLikely ? 1 : 2 } : null;
     } catch (error) {
@@ -295,7 +313,7 @@ class Reader {
     return cell !== '' && !own.includes(cell.toUpperCase()) && Number(cell) !== number;
   }
 
-  /** A column that the files don't have is empty. */
+  /** Returns a row's cell in `column`, or '' if the files have no such column. */
   #cell({ fields }: Place, column: Content): string {
     const field = this.#contents.indexOf(column);
     return field < 0 ? '' : fields[field]!;

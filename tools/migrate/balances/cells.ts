@@ -9,22 +9,31 @@ import {
 } from '../book/spelling.ts';
 import { type Day, dayOf } from '../compare/days.ts';
 
-/** A cell can't be read. The message says why, and may be empty if the text is simply no such value. */
+/**
+ * A CSV cell can't be parsed. The message says why, or is empty if the text is simply not a value
+ * of that type.
+ */
 export class CellError extends Error {}
 
 /**
- * What a cell means under each way of writing in which it has a meaning at all. `1,234` has one with
- * a decimal point and another with a decimal comma, while `1,234.50` has only the first.
+ * A cell's value under each notation in which it is valid. `1,234` has one value with a decimal
+ * point and another with a decimal comma, while `1,234.50` has only the first.
  */
 export type Readings<Way extends string, Value> = Partial<Record<Way, Value>>;
 
 export type DecimalMark = 'point' | 'comma';
 export type DateOrder = 'dmy' | 'mdy' | 'ymd';
 
-/** An amount as it is written, with its decimals apart, because these may be too many. */
+/**
+ * An amount as written in a cell. The decimals are kept separately, because there may be more than
+ * the currency allows.
+ */
 export interface Written {
   readonly isNegative: boolean;
-  /** The side that letters such as CR give the amount, whatever the file's sign means. */
+  /**
+   * The side given by a marker such as CR, regardless of the file's sign convention. Null without a
+   * marker.
+   */
   readonly side: 'credit' | 'debit' | null;
   readonly whole: string;
   readonly decimals: string;
@@ -32,7 +41,10 @@ export interface Written {
 
 const U128_END = 2n ** 128n;
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
-/** Thousands may be grouped as in India too: 12,34,567. */
+/**
+ * Number patterns by decimal mark. With a decimal point, Indian digit grouping (12,34,567) is
+ * accepted too.
+ */
 const NUMBERS = {
   point: /^(\d*|[1-9]\d{0,2}([, '’])(?:\d{3}\2)*\d{3}|[1-9]\d?,(?:\d\d,)+\d{3})(?:\.(\d*))?$/,
   comma: /^(\d*|[1-9]\d{0,2}([. '’])(?:\d{3}\2)*\d{3})(?:,(\d*))?$/,
@@ -40,7 +52,7 @@ const NUMBERS = {
 
 const NOTHING: Written = { isNegative: false, side: null, whole: '0', decimals: '' };
 export const ZERO: Readings<DecimalMark, Written> = { point: NOTHING, comma: NOTHING };
-/** How currencies are written at home, where English has no such sign. */
+/** Local currency names and symbols that English number formats don't have, by ISO code. */
 const LOCAL_SIGNS: ReadonlyMap<string, readonly string[]> = new Map([
   ['CNY', ['人民币', 'RMB', '元', '圆']],
   ['TWD', ['元']],
@@ -51,11 +63,14 @@ const LOCAL_SIGNS: ReadonlyMap<string, readonly string[]> = new Map([
   ['INR', ['Rs.', 'Rs']],
 ]);
 
-/** Reads an account's number. Zeros before it, and spaces or hyphens in it, mean nothing. */
+/**
+ * Parses an account number, ignoring leading zeros and embedded spaces or hyphens. Throws
+ * `CellError`.
+ */
 export function accountOf(cell: string): bigint {
   let text = /^\d+$/.test(cell) ? cell : withoutTextMark(cell).normalize('NFKC');
   if (/^\d+(?:[ -]\d+)+$/.test(text)) text = text.replace(/[ -]/g, '');
-  // No account has three decimals, so these are thousands.
+  // An account number has no decimals, so the mark separates thousands.
   if (/^[1-9]\d{0,2}[.,]\d{3}$/.test(text)) text = text.replace(/[.,]/, '');
   if (!/^(?:\d+|0x[\da-f]+)$/i.test(text)) {
     const spelled = spelledWhole(text);
@@ -67,7 +82,10 @@ export function accountOf(cell: string): bigint {
   return number;
 }
 
-/** Gives a pattern for what may stand beside an amount: the currency's code, names and symbols. */
+/**
+ * Returns a pattern for the currency markers that may appear beside an amount: the code, names and
+ * symbols.
+ */
 export function signsOf(currency: string, ledgerName = currency): RegExp {
   const symbols = (/^[A-Z]{3}$/.test(currency) ? (['symbol', 'narrowSymbol'] as const) : []).map(
     (currencyDisplay) =>
@@ -79,10 +97,14 @@ export function signsOf(currency: string, ledgerName = currency): RegExp {
     .sort((a, b) => b.length - a.length)
     .map((sign) => sign.normalize('NFKC').replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'))
     .join('|');
-  // S$ is no side and a dollar, and 1€50 is not 150.
+  // "S$" must not be read as the side S and a dollar sign, nor "1€50" as 150.
   return new RegExp(`(?<![a-z])(?:(?<!\\d[.,]?)(?:${signs})|(?:${signs})(?![.,]?\\d))`, 'gi');
 }
 
+/**
+ * Parses an amount under both decimal marks, ignoring the currency markers in `signs`. Throws
+ * `CellError` if it is valid under neither.
+ */
 export function amountOf(cell: string, signs: RegExp): Readings<DecimalMark, Written> {
   let text = cell;
   let side: Written['side'] = null;
@@ -108,7 +130,10 @@ export function amountOf(cell: string, signs: RegExp): Readings<DecimalMark, Wri
   throw new CellError(isRounded ? 'a spreadsheet may have rounded it: use the original file' : '');
 }
 
-/** What a column of its own says of an amount: its side, its sign, or that it is 0. */
+/**
+ * The content of a side column: the amount's side, its sign, or 'none', which requires the amount
+ * to be 0.
+ */
 export type Mark = 'credit' | 'debit' | '+' | '-' | 'none';
 
 export function markOf(cell: string): Mark {
@@ -118,18 +143,24 @@ export function markOf(cell: string): Mark {
   return mark;
 }
 
-/** Gives the amount with the side or the sign that its column, or another one, gives it. */
+/**
+ * Applies a side or sign that comes from a column to an amount. Throws `CellError` if the amount's
+ * own minus or side conflicts with it.
+ */
 export function marked(written: Written, mark: Mark): Written {
   if (!/[1-9]/.test(written.whole + written.decimals)) return written;
   if (mark === 'none') throw new CellError('it is not 0, and has no side');
-  // Some books repeat the side by a minus, and others reverse it.
+  // Ambiguous: some systems use the minus to repeat the side, and others to reverse it.
   if (written.isNegative) throw new CellError('it has both a minus and a side');
   if (written.side !== null && written.side !== mark) throw new CellError('it has two sides');
   if (mark === '+' || mark === '-') return { ...written, isNegative: mark === '-' };
   return { ...written, side: mark };
 }
 
-/** Gives minor units, with the sign that the file gives the side `positive`. Nothing is rounded. */
+/**
+ * Converts a parsed amount to minor units, negative if it has a minus or is on the side opposite to
+ * `positive`. Throws instead of rounding.
+ */
 export function minorUnitsOf(
   { isNegative, side, whole, decimals }: Written,
   scale: number,
@@ -141,14 +172,17 @@ export function minorUnitsOf(
   return isNegative || (side ?? positive) !== positive ? -minor : minor;
 }
 
-/** Gives a day, or its readings if it depends on the order of day, month and year. */
+/**
+ * Parses a date. Returns the day or, if that depends on the order of day, month and year, the day
+ * under each valid order.
+ */
 export function dateOf(cell: string, given?: DateOrder): Day | Readings<DateOrder, Day> {
   const text = bareDay(cell).replace(/^(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3');
   const [, one, mark, two = '', three = ''] =
     /^(\d\d?)([-/. ]) ?(\d\d?|[a-z]{3,9})[-/. ]+(\d\d|\d{4})$/i.exec(text) ?? [];
   const isNamed = /^[a-z]/i.test(two);
-  // With a named month the day comes first if the year has four digits. With points it does too,
-  // unless the command line says otherwise.
+  // The day comes first if the year has 4 digits and the month is named. With dots it does too,
+  // unless `--date-order` says otherwise.
   const isDayFirst = isNamed || (mark === '.' && given !== 'mdy');
   if (one === undefined || (three.length === 4 && isDayFirst)) {
     const spelled = spelledDay(text.replace(/\/(?=[a-z])|(?<=[a-z])\//gi, '-'));
@@ -166,7 +200,7 @@ export function dateOf(cell: string, given?: DateOrder): Day | Readings<DateOrde
   return readings.length > 0 ? Object.fromEntries(readings) : noSuchDay();
 }
 
-/** The ledger has no time before 1970, so two digits mean a year from then on. */
+/** Parses a year. Two digits mean 1970 to 2069, because the ledger has no time before 1970. */
 function yearOf(digits: string): number {
   const year = Number(digits);
   return digits.length === 4 ? year : year + (year < 70 ? 2000 : 1900);

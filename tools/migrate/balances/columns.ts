@@ -1,4 +1,5 @@
-// An import can't be undone, so a column is left out only if it is harmless, or if the user says so.
+// Maps a file's columns to those of an import. An import can't be undone, so a column is ignored
+// only if it looks harmless, or if the user says so.
 import { FileError, shown } from '../csv/file-error.ts';
 import type { Header, Wanted } from '../csv/form.ts';
 import { comparable, findHeader } from '../csv/header.ts';
@@ -7,13 +8,16 @@ import { BLANK } from './row-cells.ts';
 export interface Column {
   readonly type?: 'key' | 'amount' | 'day';
   readonly isNeeded?: true;
-  /** Its usual names, in lower case and with letters only. None may have a second meaning. */
+  /**
+   * Matches the column's usual names, in lower case and without punctuation. None of them may be
+   * ambiguous.
+   */
   readonly spellings?: RegExp;
 }
 
-/** What the command line says of a file's columns. */
+/** Command-line options about the names of an import file's columns. */
 export interface Naming {
-  /** The file's own names for some of ours. */
+  /** The file's column names by our column names, from `--column`. */
   readonly names: ReadonlyMap<string, string>;
   readonly ignored: readonly string[];
   readonly encoding?: string | undefined;
@@ -30,14 +34,20 @@ export const RATE: Column = {
 
 const TERMS =
   /(^|_)(rate|term|fee|due|apr|dpd|emi|upb|type|method|status|count|every|until|ccy|curr?|tax)s?(_|$)|interest|principal|balance|amount|payment|instal|arrear|overdue|delinq|freq|pmt|pymnt|repay|cycle|interval|tenor|prolong|block|pledg|period|matur|margin|balloon|penalt|charge|accru|grace|amorti[sz]|product|currency|renew|roll_?over|variable|floating|fixed|bullet|compound|capitali[sz]|pay_?out|zins|tilgung|laufzeit|währung|利|息|期|还款|币种/u;
-/** A rate of 0 says something, since a contract without any follows its product. */
+/**
+ * Matches a column name or cell that suggests an interest rate. A rate of 0 is significant, because
+ * a contract without a rate follows its product's.
+ */
 const RATES = /%|rate|apr|zins|利率/i;
 const HARMLESS =
   /(^|_)(id|no|nr|number|ref|reference|code|age|dob|zip|iban|account|contract)$|name|address|street|post_?(al|code)|phone|mobile|birth|branch|officer|income|score/;
 const FIGURE =
   /^\P{L}*[1-9]\P{L}*$|\d[.,]\d\d|\d{4}|\d ?%|\d[- ]?[a-z]{3}[- ]?\d|(week|month|quarter|year|annual)(s|ly)\b/iu;
 
-/** Finds the file's name for each of our columns that it has. `signs` may stand beside a name, as in Fees (EUR). */
+/**
+ * Maps each of our columns that the file has to the file's column. A currency marker (`signs`) may
+ * appear in a name, as in "Fees (EUR)".
+ */
 export function findColumns(
   path: string,
   head: Buffer,
@@ -77,10 +87,15 @@ export function findColumns(
   );
 }
 
-/** Watches the columns that are not read. */
+/**
+ * Inspects the columns that an import doesn't read, and refuses the file if one seems to hold
+ * contract terms.
+ */
 export class Unread {
   readonly #names: Map<number, string>;
-  /** The first cell of each column that looks like a term. */
+  /**
+   * For each unread column that seems to hold contract terms, its first such cell, by column index.
+   */
   readonly #doubts = new Map<number, string>();
   readonly #suspects: (readonly [place: number, isTerm: boolean])[];
   readonly #signs: RegExp;
@@ -100,7 +115,10 @@ export class Unread {
     this.#signs = signs;
   }
 
-  /** A column says nothing while it has only blanks, zeros, or the ledger's currency. */
+  /**
+   * Inspects one row. Cells with only blanks, zeros or the ledger's currency don't make a column
+   * suspicious, except for a rate of 0.
+   */
   add(cells: readonly string[]): void {
     for (const [place, isTerm] of this.#suspects) {
       if (this.#doubts.has(place)) continue;
@@ -111,7 +129,10 @@ export class Unread {
     }
   }
 
-  /** Throws if a column looks like terms, and else gives a note on those that are left out. */
+  /**
+   * Throws `FileError` if an unread column seems to hold contract terms. Otherwise returns a
+   * message that lists the unread columns, if there are any.
+   */
   end(path: string, noun: string): string[] {
     const names = [...this.#names.values()].map(shown).join(', ');
     if (this.#doubts.size === 0)
@@ -129,7 +150,7 @@ export class Unread {
   }
 }
 
-/** A column without a name goes by its number. */
+/** Returns the header's column names. A column without a name is named by its number, from 1. */
 function namesIn({ cells, line }: Header): string[] {
   return cells.map((name, place) => (line > 0 && name) || `${place + 1}`);
 }

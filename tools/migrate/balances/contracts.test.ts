@@ -49,7 +49,7 @@ describe('a file of loans', () => {
     expect((await withCells(columns, cells)).rows[0]!.item).toMatchObject(loan);
   });
 
-  it('may spell the columns that it needs otherwise, and is told so', async () => {
+  it('may name the required columns differently, which is reported', async () => {
     const { rows, notes } = await read(['Customer No.,Outstanding Principal,NextPaymentDate', ROW]);
     expect(rows[0]!.item).toMatchObject({
       party: 7n,
@@ -109,7 +109,7 @@ describe('a column that is not read', () => {
     await expect(withCells('installment,emi,', '1.00,2.00,3.00')).rejects.toThrow("'emi' '6'");
   });
 
-  it('is only noted if it says who borrows, or nothing', async () => {
+  it('is only reported if it describes the borrower, or is empty', async () => {
     const { notes } = await withCells(
       'Name,branch,loan_id,Date of birth,city,currency,penalty',
       'Ann Lee,12,884213,1980-05-01,Bern,EUR,0.00',
@@ -117,7 +117,7 @@ describe('a column that is not read', () => {
     expect(notes).toEqual([expect.stringMatching(/not read: "Name", .*"penalty"$/)]);
   });
 
-  it('may be one that would be read, and must be there', async () => {
+  it('may be an ignored one that would otherwise be read, and must exist', async () => {
     const { rows } = await withCells('installment', '320.00', { ignored: ['Installment'] });
     expect(rows[0]!.item).not.toHaveProperty('instalment');
     await expect(withCells('fees', '1.00', { ignored: ['fes'] })).rejects.toThrow(

@@ -7,18 +7,21 @@ import { signsOf } from './cells.ts';
 import { type Column, findColumns, type Naming, Unread } from './columns.ts';
 import { type CellForm, type Place, RowCells } from './row-cells.ts';
 
-/** A loan or a deposit. */
+/** Identifies a loan or a deposit by its customer (party) and its number. */
 export interface Contract {
   readonly party: bigint;
   readonly number: number;
 }
 
-/** Says how a file has one kind of contract. */
+/** Describes the columns of an import file for one kind of contract, and how a row is parsed. */
 export interface Layout<Item extends Contract, Name extends string = string> {
-  /** This is also the column that has the contract's number. */
+  /** The kind of contract, which is also the name of the column with the contract's number. */
   readonly noun: 'loan' | 'deposit';
   readonly side: CellForm['side'];
-  /** The first is the customer, and the second the balance. The bank's messages name them with hyphens. */
+  /**
+   * Our columns by name. The first must be the customer, and the second the balance. The bank's
+   * error messages spell the names with hyphens.
+   */
   readonly columns: Readonly<Record<Name, Column>>;
   itemIn(cells: RowCells<Name>, place: Place): Item;
 }
@@ -27,20 +30,28 @@ export interface ContractFile<Item> {
   readonly rows: readonly { readonly line: number; readonly item: Item }[];
   /** The file's name for each of our columns that it has. */
   readonly names: ReadonlyMap<string, string>;
-  /** These say what was left out, and what was read under another name. */
+  /**
+   * Messages for the user about what was skipped, and which columns were read under another name.
+   */
   readonly notes: readonly string[];
 }
 
 interface Line extends Place {
-  /** A line that is no row. A `sum` has no label, and may be a row that has lost its customer. */
+  /**
+   * Set for a line of totals. A `sum` has no label, so it may instead be a row whose customer is
+   * missing.
+   */
   readonly kind?: 'total' | 'sum';
 }
 
-/** All rows are held in memory, at about half a kilobyte each. */
+/** Maximum number of rows in an import file. All are held in memory, at about 500 bytes each. */
 export const ROWS_MAX = 1_000_000;
 const AMOUNT_AT_END = /(?<![\d.,])(\d{1,3}([,.' ]\d{3})+|\d+)[.,]\d\d$/;
 
-/** Reads an old core's running loans or deposits. Throws `FileError` for the first fault. */
+/**
+ * Reads a CSV file of running loans or deposits, exported from the old core banking system, and
+ * checks its totals. Throws `FileError` at the first error.
+ */
 export async function readContracts<Item extends Contract>(
   path: string,
   layout: Layout<Item>,
@@ -60,7 +71,8 @@ export async function readContracts<Item extends Contract>(
   const table: Table = new Table(path, head, wanted, {
     row: ({ line, fields, cells: row }) => {
       const { length } = table.header.cells;
-      // Most columns may be empty, so nothing else would show that the file ends within a row.
+      // Most columns may be empty, so nothing else would reveal a file that is truncated within a
+      // row.
       if (row.length <= Math.max(...table.header.places) && row.length < length)
         throw new FileError(
           path,
@@ -74,7 +86,8 @@ export async function readContracts<Item extends Contract>(
     },
     total: ({ line, fields }, isLabelled) => {
       const figures = fields.map((field) => (/\d/.test(field) ? field : ''));
-      // A total that follows its label, and stands under no amounts, is that of the balances.
+      // A total that directly follows its label, with nothing in the amount columns, is the total
+      // of the balances.
       if (isLabelled && wanted.columns.every(({ role }, i) => role !== 'amount' || !figures[i]))
         figures[1] = AMOUNT_AT_END.exec(fields.filter(Boolean).slice(0, 2).join('\t'))?.[0] ?? '';
       places.push({ line, fields: figures, kind: isLabelled ? 'total' : 'sum' });
@@ -111,7 +124,10 @@ export async function readContracts<Item extends Contract>(
   return { rows, names, notes };
 }
 
-/** Gives the first total that is neither of all rows nor of those since an earlier total. A trailer may count the rows. */
+/**
+ * Returns the first total that is neither the sum of all rows nor the sum of the rows since an
+ * earlier total, or null. A trailer with the row count is accepted.
+ */
 function wrongTotal(
   places: readonly Line[],
   amountIn: (place: Place) => bigint | undefined,

@@ -1,12 +1,12 @@
 import { CellError, type Readings } from './cells.ts';
 
 /**
- * How the old core writes its amounts, or its dates. Unless an option says so it is learnt from the
- * cells: each rules out the ways in which it has no meaning. Nothing is ever guessed.
+ * Infers the notation of a file's amounts or dates by elimination, unless an option specifies it:
+ * each cell rules out the notations in which it is invalid. It never guesses.
  */
 export class Custom<Way extends string> {
   #ways: readonly Way[];
-  /** Names the option or the cell that has last ruled out a way. */
+  /** The option or cell that last ruled out a notation, for error messages. */
   #source: string;
   readonly #option: string;
 
@@ -16,7 +16,10 @@ export class Custom<Way extends string> {
     this.#source = `${option} ${given}`;
   }
 
-  /** Learns from a cell, which `where` names. Throws if it doesn't fit what is known. */
+  /**
+   * Rules out the notations in which a cell is invalid. Throws `CellError` if none would remain.
+   * `where` describes the cell for later error messages.
+   */
   learn(readings: Readings<Way, unknown>, where: () => string): void {
     if (this.#ways.every((way) => way in readings)) return;
     const left = this.#ways.filter((way) => way in readings);
@@ -25,13 +28,16 @@ export class Custom<Way extends string> {
     this.#source = where();
   }
 
-  /** Gives the meaning of a cell that was learnt from, or undefined while it may have several. */
+  /**
+   * Returns the value of a cell that was passed to `learn`, or undefined while the remaining
+   * notations disagree on it.
+   */
   meaning<Value>(readings: Readings<Way, Value>, isSame: (a: Value, b: Value) => boolean) {
     const values = this.#ways.map((way): Value => readings[way]!);
     return values.every((value) => isSame(value, values[0]!)) ? values[0] : undefined;
   }
 
-  /** Says how to settle what the cells have left open. */
+  /** An error text that says which option would resolve the remaining ambiguity. */
   get question(): string {
     return `it has more than one meaning: give ${this.#option} ${this.#ways.join(' or ')}`;
   }

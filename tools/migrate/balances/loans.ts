@@ -4,7 +4,10 @@ import { CUSTOMER, RATE } from './columns.ts';
 import type { Layout } from './contracts.ts';
 import { given } from './row-cells.ts';
 
-/** A balance may have interest in it, and a term may be the original one, so neither is a spelling. */
+/**
+ * The columns of a loan import. "balance" and "term" are not recognized as names, because a balance
+ * may include interest, and a term may be the original one.
+ */
 const COLUMNS = {
   borrower: CUSTOMER,
   principal: {
@@ -69,7 +72,7 @@ export const LOANS: Layout<RunningLoan, keyof typeof COLUMNS> = {
       if (!isMonthly && /term|month/i.test(name + cell))
         throw new CellError('it may count months: give the instalments, in a column named count');
     });
-    // The order of the fields is part of the key by which a repeat knows its file.
+    // The field order is part of the key by which a repeated import recognizes its file.
     return {
       party: cells.needed(row, 'borrower', cells.read(row, 'borrower', accountOf)),
       number: cells.whole(row, 'loan') ?? 1,

@@ -16,28 +16,32 @@ import {
 } from './cells.ts';
 import { Custom } from './custom.ts';
 
-/** What the command line says of a file's cells. */
+/** Command-line options that describe the cells of a loan or deposit import file. */
 export interface CellForm {
   readonly ledger: Ledger;
-  /** The product of rows that name none. */
+  /** Default product number for rows that name none. */
   readonly product: number | undefined;
   readonly decimal?: DecimalMark | undefined;
   readonly dateOrder?: DateOrder | undefined;
   readonly isMinorUnits: boolean;
-  /** Amounts may be marked with this side. */
+  /** The only side with which an amount may be marked: debit for loans, credit for deposits. */
   readonly side: 'debit' | 'credit';
 }
 
 export type Place = Pick<Row, 'line' | 'fields'>;
 
-/** What exports write for no value. */
+/** Matches the placeholders that exports write for a missing value. */
 export const BLANK = /^(null|none|n\/?a|\\N|)$/i;
-/** Old cores write zeros, or their first or last day, for no day. */
+/**
+ * Matches the placeholders that legacy systems write for a missing date: zeros, or their minimum or
+ * maximum date.
+ */
 const NO_DAY = /^[-0./: ]+$|^(0001|1753|1899|1900|9999)(\D|\d{4}$)|\D(0001|1753|1899|1900|9999)\b/;
 
 /**
- * Reads cells by our names for their columns, and gives undefined for one that is blank or that the file
- * lacks. All rows are learnt from before any is read, since a later one may show what an earlier one means.
+ * Parses the cells of an import file by our column names. The parsers return undefined for a blank
+ * cell or a missing column. Pass all rows to `learn` before reading any, because a later row may
+ * resolve the notation of an earlier one.
  */
 export class RowCells<Name extends string = string> {
   readonly #path: string;
@@ -48,7 +52,7 @@ export class RowCells<Name extends string = string> {
   readonly #decimal: Custom<DecimalMark>;
   readonly #order: Custom<DateOrder>;
 
-  /** `names` has the file's name for each column, in the order of a row's fields. */
+  /** `names` maps our column names to the file's, in the order of a row's fields. */
   constructor(path: string, form: CellForm, names: ReadonlyMap<string, string>, signs: RegExp) {
     this.#path = path;
     this.#form = form;
@@ -83,7 +87,7 @@ export class RowCells<Name extends string = string> {
     return this.needed(place, column, product, '; give it, or --product for all rows');
   }
 
-  /** `unit` may follow the number. */
+  /** Parses a whole number, which may be followed by the suffix `unit`. */
   whole(place: Place, column: Name, unit = /$/): number | undefined {
     return this.read(place, column, (cell) => {
       if (DASH.test(cell)) return undefined;
@@ -115,7 +119,10 @@ export class RowCells<Name extends string = string> {
     });
   }
 
-  /** A bare number is per cent too, unless it is so small that it may be a fraction. */
+  /**
+   * Parses an interest rate in per cent. A nonzero number below 1 might be a fraction, so it needs
+   * a % sign in the cell or in the column's name.
+   */
   rate(place: Place, column: Name): number | undefined {
     return this.read(place, column, (cell, name) => {
       if (DASH.test(cell)) return undefined;
@@ -128,7 +135,10 @@ export class RowCells<Name extends string = string> {
     });
   }
 
-  /** Gives the meaning whose pattern fits the cell, in lower case and with underscores between its words. */
+  /**
+   * Parses a keyword: returns the key in `words` whose pattern matches the cell, after that is
+   * lowercased and its words are joined by underscores.
+   */
   word<Word extends string>(
     place: Place,
     column: Name,
@@ -142,7 +152,10 @@ export class RowCells<Name extends string = string> {
     });
   }
 
-  /** `parse` also gets the file's name for the column. */
+  /**
+   * Parses a cell with `parse`, which also receives the file's name for the column. Returns
+   * undefined for a blank cell, and turns a parse error into a `FileError`.
+   */
   read<Value>(
     { line, fields }: Place,
     column: Name,
@@ -163,7 +176,7 @@ export class RowCells<Name extends string = string> {
   }
 }
 
-/** Leaves out the fields that are undefined. */
+/** Returns a copy of `fields` without the undefined ones. */
 export function given<Fields extends object>(fields: Fields) {
   const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
   return Object.fromEntries(entries) as { [Key in keyof Fields]?: NonNullable<Fields[Key]> };

@@ -1,7 +1,7 @@
 /**
- * The form of a bank's book: a CSV file with a transaction on each line, in the order in which the
- * bank booked them. `generate.ts` writes it. `csv.ts` reads it, and also the forms into which
- * spreadsheets turn it.
+ * The columns of a bank's transaction file (book): CSV with one transaction per line, in booking
+ * order. `generate.ts` writes the format. `csv.ts` reads it, including the variants that
+ * spreadsheets turn it into.
  */
 
 export const COLUMNS = [
@@ -17,7 +17,7 @@ export const COLUMNS = [
   'partner_account',
 ] as const;
 
-/** The side is seen by the customer: a credit raises the balance, and a debit lowers it. */
+/** Sides from the customer's point of view: a credit raises the balance, and a debit lowers it. */
 export const SIDES = ['credit', 'debit'] as const;
 
 export const OPERATIONS = [
@@ -46,27 +46,26 @@ export type Operation = (typeof OPERATIONS)[number];
 export type Purpose = (typeof PURPOSES)[number];
 
 export interface BookRow {
-  /** Errors name a row by its line in the file, where the header is line 1. */
+  /** The row's line number in the file, from 1, for error messages. */
   readonly line: number;
   readonly transactionId: number;
-  /** A day of the calendar in the form YYYY-MM-DD. */
+  /** The booking date, as YYYY-MM-DD. */
   readonly date: string;
   readonly accountId: number;
   readonly side: Side;
   readonly operation: Operation;
   readonly purpose: Purpose;
-  /** The amount in haler, a safe integer that is not negative. */
+  /** The amount in haler (1/100 CZK), as a non-negative safe integer. */
   readonly amount: number;
-  /**
-   * The customer's balance after this row as the bank recorded it, in haler and as a safe integer.
-   */
+  /** The customer's balance after this row as the bank recorded it, in haler (1/100 CZK). */
   readonly recordedBalance: number;
-  /** Two capital letters, or an empty text. */
+  /** The counterparty's bank code: two capital letters, or empty. */
   readonly partnerBank: string;
-  /** Digits, or an empty text. */
+  /** The counterparty's account number: digits, or empty. */
   readonly partnerAccount: string;
 }
 
+/** A bank's parsed transaction file. */
 export interface Book {
   readonly path: string;
   readonly rows: readonly BookRow[];

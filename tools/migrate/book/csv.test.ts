@@ -31,7 +31,7 @@ function withField(column: (typeof COLUMNS)[number], value: string): string {
   return `${HEADER}${OTHER}${fields.join(',')}\n`;
 }
 
-describe('a book in its form', () => {
+describe('a well-formed transaction file', () => {
   const typed = [
     {
       line: 2,
@@ -105,7 +105,7 @@ describe('a book in its form', () => {
     expect(rows).toMatchObject([{ line: 200_002, amount: 90_000 }]);
   });
 
-  test('may have titles, totals and a count of rows, which are told', () => {
+  test('may have titles, totals and a count of rows, which are reported', () => {
     const sum = ',,,,,,551000,,,\n';
     const text = `${'Note\n'.repeat(24)}${HEADER}${ROW}Subtotal,,,,,,90000,,,\n${OTHER}${sum}(2 rows)`;
     const notes: string[] = [];
@@ -114,7 +114,7 @@ describe('a book in its form', () => {
     expect(notes.map((note) => note.split(':')[1])).toEqual(['25', '27', '29', '30']);
   });
 
-  test('may have bars, and letters whose second byte is one', () => {
+  test('may be delimited by "|", and have characters whose second byte is "|"', () => {
     const text = `memo,${HEADER}\xcd\xf5\xab|,${ROW}x,${OTHER}`.replaceAll(',', '|');
     const bytes = Buffer.from(text, 'latin1');
     expect(parse(bytes).rows).toEqual(typed);
@@ -252,13 +252,13 @@ describe('a faulty line is refused', () => {
     );
   });
 
-  test('a last line without its end, if what may be cut there is booked', () => {
+  test('a last line without a line end, if the field that may be truncated is booked', () => {
     const last = (text: string) => text.replace(/^([^,]*),(.*)$/gm, '$2,$1').trimEnd();
     const { message } = faultOf(() => parse(last(HEADER + ROW + OTHER)));
     expect(message).toBe('book.csv:3: expected a line end: the file may end inside this line');
   });
 
-  test('a line without an end in sight', () => {
+  test('a line that exceeds the length limit', () => {
     const { message } = faultOf(() => parse(HEADER + ROW + '1'.repeat(2 ** 20 + 1)));
     expect(message).toMatch(/^book.csv:3: this row .* has no end/);
   });

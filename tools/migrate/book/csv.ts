@@ -8,11 +8,14 @@ import { RowReader } from './row.ts';
 import { spelledWhole } from './spelling.ts';
 
 /**
- * A book is in memory as a whole and takes about 200 bytes a row. At 60 bytes a line this limit
- * allows 17 million rows.
+ * Size limit of a transaction file (book), which is held in memory at about 200 bytes per row. At
+ * 60 bytes per line, the limit allows 17 million rows.
  */
 const BOOK_BYTES_MAX = 2 ** 30;
-/** These may be missing at the end of a row, because some spreadsheets leave out empty cells. */
+/**
+ * Columns that may be missing at the end of a row, because some spreadsheets omit trailing empty
+ * cells.
+ */
 const OPTIONAL: readonly Column[] = ['partner_bank', 'partner_account'];
 const ROLES: Partial<Record<Column, Wanted['role']>> = {
   transaction_id: 'key',
@@ -28,15 +31,15 @@ const WANTED: readonly Wanted[] = COLUMNS.map((name) => ({
 }));
 
 export interface BookOptions {
-  /** Without it the encoding is found from the bytes. */
+  /** The file's text encoding. If omitted, it is detected. */
   readonly encoding?: string | undefined;
-  /** Is told of the lines that are left out, such as titles and totals. */
+  /** Receives a message about skipped lines, such as titles and totals. */
   readonly note?: (text: string) => void;
 }
 
 /**
- * Reads a bank's book, plain or gzipped, and checks all of it before it returns, so that nothing of
- * a faulty book can be booked. Throws `FileError` for the first fault.
+ * Reads a bank's transaction file (book), gzipped or not. All of it is validated before this
+ * returns, so that no part of a faulty file can be booked. Throws `FileError` at the first error.
  */
 export async function readBook(path: string, options: BookOptions = {}): Promise<Book> {
   const chunks: Buffer[] = [];
@@ -50,13 +53,16 @@ export async function readBook(path: string, options: BookOptions = {}): Promise
   return parseBook(path, Buffer.concat(chunks.splice(0)), options);
 }
 
-/** Reads a book from plain bytes. `path` only names it in errors. */
+/**
+ * Parses a bank's transaction file (book) from uncompressed bytes. `path` is used only in error
+ * messages.
+ */
 export function parseBook(path: string, bytes: Buffer, options: BookOptions = {}): Book {
   const typed = new RowReader(path);
   const rows: BookRow[] = [];
   const sums = new Sums<Row>();
   let summed = 0;
-  // A stray quote in a column of the bank's own must not join transactions into one row.
+  // A stray quote in one of the bank's extra columns must not join transactions into one row.
   const form = { columns: WANTED, isRowPerLine: true, encoding: options.encoding };
   const table: Table = new Table(path, bytes, form, {
     row: (row) => {
@@ -82,14 +88,17 @@ export function parseBook(path: string, bytes: Buffer, options: BookOptions = {}
   return { path, rows };
 }
 
-/** Gives what a line without ids would add up. With a side it is a transaction that has lost them. */
+/**
+ * Interprets a line without ids as a total, and returns its amount. Returns null if it has no valid
+ * amount, or has a side, which makes it a transaction whose ids are missing.
+ */
 function claimOf({ fields }: Row): Section | null {
   const spelled = spelledWhole(fields[COLUMNS.indexOf('amount_haler')]!);
   if ('why' in spelled || fields[COLUMNS.indexOf('side')] !== '') return null;
   return { sum: BigInt(spelled.plain), rows: 1 };
 }
 
-/** Refuses a row that has too few cells, or in which the file may have been cut. */
+/** Throws if a row has too few cells, or if the file may be truncated within it. */
 function checkWhole(path: string, { line, cells, isEnded }: Row, header: Header): void {
   const width = header.cells.length;
   const columnAt = (place: number) => COLUMNS[header.places.indexOf(place)];
@@ -102,7 +111,8 @@ function checkWhole(path: string, { line, cells, isEnded }: Row, header: Header)
     const column = columnAt(place);
     if (!isEnded || (column !== undefined && !OPTIONAL.includes(column))) throw refuse(column);
   }
-  // The last field may be cut though all fields are there. Nothing is booked of partner_account.
+  // The last field may be truncated although all fields are present. That is harmless for
+  // partner_account, which is not booked.
   if (!isEnded && (columnAt(width - 1) ?? 'partner_account') !== 'partner_account')
     throw new FileError(path, line, 'expected a line end: the file may end inside this line');
 }

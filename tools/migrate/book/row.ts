@@ -39,14 +39,17 @@ function isCalendarDay(text: string): boolean {
   return day <= days;
 }
 
-/** Turns the ten fields of each line into a row. Throws `FileError` for any fault. */
+/**
+ * Validates the 10 fields of each line of a bank's transaction file, and converts them into a
+ * `BookRow`. Throws `FileError`.
+ */
 export class RowReader {
   readonly #path: string;
-  /** Maps the transaction_id to its row, because a book may have each only once. */
+  /** The rows read so far by transaction_id, to detect duplicates. */
   readonly #rows = new Map<number, BookRow>();
   /**
-   * Maps the spelling of a day to the day. A book has a few hundred days and up to millions of
-   * rows.
+   * Cache from a date as written to YYYY-MM-DD. A file has a few hundred dates but up to millions
+   * of rows.
    */
   readonly #days = new Map<string, string>();
   #line = 0;
@@ -55,7 +58,7 @@ export class RowReader {
     this.#path = path;
   }
 
-  /** The fields come in the order of `COLUMNS`. */
+  /** Parses one row. `fields` must be in the order of `COLUMNS`. */
   read(line: number, fields: readonly string[]): BookRow {
     this.#line = line;
     const row: BookRow = {

@@ -38,7 +38,7 @@ describe('a whole number', () => {
     '$5',
     '0x10',
     'NaN',
-  ])('%j is none', (text) => expect(spelledWhole(text)).toEqual({ why: '' }));
+  ])('%j is not one', (text) => expect(spelledWhole(text)).toEqual({ why: '' }));
 });
 
 describe('a day', () => {
@@ -54,7 +54,7 @@ describe('a day', () => {
     '05-Jan-2026',
   ])('%j is 5 January', (text) => expect(spelledDay(text)).toEqual({ plain: '2026-01-05' }));
 
-  test('with a mark that says nothing is read where only one way makes a day', () => {
+  test('with an ambiguous separator is read if only one order makes a valid date', () => {
     expect(spelledDay('31/1/2026')).toEqual({ plain: '2026-01-31' });
     expect(spelledDay('1/31/2026')).toEqual({ plain: '2026-01-31' });
     expect(spelledDay('2/2/2026')).toEqual({ plain: '2026-02-02' });
@@ -65,7 +65,7 @@ describe('a day', () => {
   );
 
   test.each(['', '260105', '202615', '05.01.26', '2026-01-05 09:30', '5 Janvember', 'today'])(
-    '%j is none',
+    '%j is not one',
     (text) => expect(spelledDay(text)).toEqual({ why: '' }),
   );
 });

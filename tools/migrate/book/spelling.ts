@@ -1,17 +1,23 @@
 /**
- * Spreadsheets write numbers and days into a CSV file as their cells show them. A text with one
- * meaning is read. Any other is refused with the reason.
+ * Result of normalizing a number or date that a spreadsheet wrote in its display format: the
+ * canonical text, or why it was refused (empty if it is simply invalid). Ambiguous text is refused.
  */
 export type Spelled = { readonly plain: string } | { readonly why: string };
 
-/** The number may have groups of three digits, and decimals if all of them are zero. */
+/**
+ * Matches a whole number, optionally with thousands separators, and with decimals if they are all
+ * 0.
+ */
 const WHOLE = /^([-+]?)(\d+|\d{1,3}(?:([ '’.,])\d{3})(?:\3\d{3})*)(?:([.,])0{1,2})?$/;
 const EXPONENT = /^([-+]?\d)(?:[.,](\d+))?E\+?(\d\d?)$/i;
 const YEAR_FIRST = /^(\d{4})([-/.])(\d\d?)\2(\d\d?)$/;
 const YEAR_LAST = /^(\d\d?)([-/.]) ?(\d\d?)\2 ?(\d{4})$/;
 const MONTH_NAMED = /^(\d\d?)[-. ]+([a-z]{3})[a-z]*[-. ]+(\d{4})$/i;
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
-/** A time may be a day's first or last moment. Db2 and Oracle write it with points. */
+/**
+ * Patterns for times that mean the first or last moment of a day. Db2 and Oracle write times with
+ * dots.
+ */
 const EDGES = [
   '0?0[:.]00(?:[:.]00(?:[.,:]0+)?)?|24[:.]00(?:[:.]00(?:[.,]0+)?)?',
   String.raw`0?0:00:00\.\d+|23[:.]59(?:[:.]\d\d(?:[.,:]\d+)?)?`,
@@ -21,21 +27,27 @@ const EDGE_OF_DAY = new RegExp(
   String.raw`(?<=[\d日])(?:,? +|[T:-])(?:${EDGES.join('|')})(?: ?(?:Z|UTC|GMT|[+-][\d:]+))?$`,
   'i',
 );
-/** A spreadsheet's accounting format writes 0 as a dash. */
+/** Matches the dash that a spreadsheet's accounting format writes for 0. */
 export const DASH = /^[-−–—]$/;
 const SIDES = {
   credit: /^(?:c|cr|crdt|cr[eé]dit|h|haben|[贷貸]方?)\.?$/i,
   debit: /^(?:d|dr|db|dbit|d[eé]bit|s|soll|借方?)\.?$/i,
 };
 
-/** Reads the words and letters by which books name a side. */
+/**
+ * Parses a word or abbreviation for debit or credit, in several languages. Returns null for any
+ * other text.
+ */
 export function spelledSide(text: string): 'credit' | 'debit' | null {
   const word = text.normalize('NFKC');
   if (SIDES.credit.test(word)) return 'credit';
   return SIDES.debit.test(word) ? 'debit' : null;
 }
 
-/** Takes a side such as `Dr.` off an amount. A single Latin letter only counts behind it. */
+/**
+ * Splits a side marker such as `Dr.` off an amount, and returns the rest and the side, or null. A
+ * single Latin letter counts only after the amount.
+ */
 export function withoutSide(text: string): readonly [string, 'credit' | 'debit' | null] {
   const [, before, suffix] = /^(.*[\d)]) *(\p{L}+\.?)$/u.exec(text) ?? [];
   const [, prefix, after] = /^([a-z]{2,}\.?|\p{sc=Han}+) *(\d.*)$/iu.exec(text) ?? [];
@@ -43,12 +55,15 @@ export function withoutSide(text: string): readonly [string, 'credit' | 'debit' 
   return side === null ? [text, null] : [before ?? after!, side];
 }
 
-/** Spreadsheets keep a number as text by these marks. */
+/** Removes the `="…"` or leading apostrophe with which spreadsheets keep a number as text. */
 export function withoutTextMark(cell: string): string {
   return cell.replace(/^="(.*)"$|^'/, '$1');
 }
 
-/** Takes the time off a day, and writes the forms that have letters in them with hyphens. */
+/**
+ * Normalizes a date: removes a time at the start or end of the day, and rewrites forms that contain
+ * letters with hyphens.
+ */
 export function bareDay(cell: string): string {
   return withoutTextMark(cell.normalize('NFKC'))
     .replace(EDGE_OF_DAY, '')
@@ -58,9 +73,12 @@ export function bareDay(cell: string): string {
     .replace(/^(\d\d?)\/?([a-z]{3})\/?(\d\d|\d{4})$/i, '$1-$2-$3');
 }
 
-/** Reads a whole number, and gives it as plain digits with a minus if it has one. */
+/**
+ * Normalizes a whole number in a spreadsheet's notation to plain digits, with a leading minus if it
+ * is negative.
+ */
 export function spelledWhole(text: string): Spelled {
-  // A negative number may have one of several minus signs, before or after it, or stand in
+  // A negative number may have one of several minus signs, before or after it, or be in
   // parentheses.
   const minus = withoutTextMark(text.normalize('NFKC')).replace(/[−–]/, '-');
   const signed = minus.replace(/^\((.+)\)$|^(\d.*)-$/, '-$1$2');
@@ -77,7 +95,10 @@ export function spelledWhole(text: string): Spelled {
   return { plain: `${sign === '-' ? '-' : ''}${digits.replace(/\D/g, '')}` };
 }
 
-/** Gives a whole number if the exponent has left out none of its digits. */
+/**
+ * Expands a number in scientific notation, provided that it is whole and no digits were rounded
+ * away.
+ */
 function spelledExponent([, first, decimals = '', power]: RegExpExecArray): Spelled {
   const digits = Number(power);
   if (decimals.length < digits) {
@@ -88,7 +109,7 @@ function spelledExponent([, first, decimals = '', power]: RegExpExecArray): Spel
     : { plain: `${first?.replace('+', '')}${decimals.slice(0, digits)}` };
 }
 
-/** Reads a day as YYYY-MM-DD, without checking that the calendar has it. */
+/** Normalizes a date to YYYY-MM-DD, without checking that it exists in the calendar. */
 export function spelledDay(text: string): Spelled {
   const day = bareDay(text).replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3');
   const first = YEAR_FIRST.exec(day);
@@ -103,7 +124,8 @@ export function spelledDay(text: string): Spelled {
       : { why: '' };
   }
   const [, one = '', mark, two = '', year = ''] = last;
-  // With points the day always comes first. With other marks the month does so in some countries.
+  // With dots the day always comes first. With other separators, some countries put the month
+  // first.
   if (mark === '.' || Number(one) > 12 || one === two) return iso(year, two, one);
   if (Number(two) > 12) return iso(year, one, two);
   return { why: 'day and month may be either way round: show the column as YYYY-MM-DD' };

@@ -4,7 +4,10 @@ import { type Difference, differencesOf } from './differences.ts';
 import { ACCOUNTS_AT_ONCE, type Convention, readHistories } from './histories.ts';
 import type { OldBalance, Worksheet } from './worksheet.ts';
 
-/** The places in which an account may carry its number of the old core. */
+/**
+ * The fields in which a ledger account may carry its account number from the old core banking
+ * system, each with its accessor.
+ */
 const NUMBER_IN = {
   id: ({ id }) => id,
   party: ({ id }) => id >> 64n,
@@ -15,25 +18,35 @@ const NUMBER_IN = {
 
 export interface CompareOptions extends Convention {
   readonly ledger: number;
-  /** Only the ledger's accounts of these codes count. An empty list means all codes. */
+  /** Account codes to compare. An empty list means all codes. */
   readonly codes: readonly number[];
   readonly numberIn: keyof typeof NUMBER_IN;
-  /** Tells whether the account with this number of the old core is to be compared. */
+  /**
+   * Whether the account with this number in the old core banking system is included in the
+   * comparison.
+   */
   readonly isWanted: (account: bigint) => boolean;
-  /** Leaves out the ledger's accounts of which the old core has no balance. */
+  /** Whether to skip the ledger's accounts for which the exported files have no balance. */
   readonly isListedOnly: boolean;
   readonly tolerance: bigint;
-  /** Takes the findings one by one. The comparison waits for it. */
+  /** Receives each discrepancy. The comparison awaits it, which provides backpressure. */
   readonly report: (finding: Finding) => Promise<void>;
   readonly onProgress: (step: 'listed' | 'compared', accounts: number) => void;
 }
 
+/**
+ * A discrepancy between the ledger and the old core banking system, for the account with the old
+ * number `account`.
+ */
 export type Finding = { readonly account: bigint } & (
   | ({ readonly kind: 'differs'; readonly id: bigint } & Difference)
-  /** `old` is the last balance that the old core has of the account. */
+  /** The ledger has no such account. `old` is its last balance in the old core banking system. */
   | { readonly kind: 'not_in_ledger'; readonly old: OldBalance }
   | { readonly kind: 'ambiguous'; readonly ids: readonly bigint[] }
-  /** The old core has no balance of an account that has money at the end of the last day. */
+  /**
+   * An account that is missing from the exported files has a nonzero ledger balance at the end of
+   * the last day.
+   */
   | {
       readonly kind: 'not_in_file';
       readonly id: bigint;
@@ -42,21 +55,24 @@ export type Finding = { readonly account: bigint } & (
     }
 );
 
-/** All counts but `balances` are of accounts. */
+/**
+ * Totals of a reconciliation against the old core banking system. All counts except `balances` are
+ * of accounts.
+ */
 export interface Summary {
   readonly firstDay: Day;
   readonly lastDay: Day;
   readonly balances: number;
   readonly agree: number;
   readonly differ: number;
-  /** Counts those of `differ` that agree again on their last day. */
+  /** Number of differing accounts that agree again on their last day. */
   readonly agreeAgain: number;
-  /** Counts those of `differ` whose first difference is one of the sign alone. */
+  /** Number of differing accounts whose first difference is only in the sign. */
   readonly oppositeSign: number;
   readonly notInLedger: number;
   readonly notInFile: number;
   readonly ambiguous: number;
-  /** Counts the compared accounts that have no balance of `lastDay`. */
+  /** Number of compared accounts whose exported balances end before `lastDay`. */
   readonly endEarly: number;
   readonly ok: boolean;
 }
@@ -66,12 +82,15 @@ interface Pair {
   readonly olds: readonly OldBalance[];
 }
 
-/** A batch of accounts ends early once it holds this many of the old core's balances. */
+/** Number of exported balances at which a batch of accounts is closed early. */
 const BALANCES_AT_ONCE = 65_536;
-/** This many statements that go beyond their first page are read on side by side. */
+/** Number of account statements whose further pages are read concurrently. */
 const STATEMENTS_AT_ONCE = 16;
 
-/** Compares the balances of a worksheet, which is sorted and not empty, with the ledger. */
+/**
+ * Reconciles the old core banking system's balances in `sheet`, which must be sorted and not empty,
+ * with the ledger. Reports each discrepancy, and returns the totals.
+ */
 export async function compare(
   client: EvenkeelClient,
   sheet: Worksheet,
@@ -119,7 +138,8 @@ export async function compare(
       await options.report({ kind: 'differs', account: first.old.account, id, ...difference });
   }
 
-  // Many cores list no account that is empty, so one that is left out should have nothing.
+  // Many core systems omit empty accounts, so an unlisted account is expected to have a balance of
+  // 0.
   function* unlisted(): Generator<Pair, void, undefined> {
     if (options.isListedOnly) return;
     for (const { account, id } of sheet.unlisted())
@@ -136,7 +156,10 @@ export async function compare(
   return { firstDay, lastDay, ...counts, ok };
 }
 
-/** One pass over the ledger's accounts finds them by any field, and shows which the file lacks. */
+/**
+ * Scans the ledger's accounts once, and records each in `sheet` under its number in the old core
+ * system. One scan works for any field, and also finds the accounts that the files omit.
+ */
 async function listAccounts(
   client: EvenkeelClient,
   sheet: Worksheet,
@@ -147,7 +170,7 @@ async function listAccounts(
   for (const query of queries) {
     for await (const account of client.queryAccounts(query)) {
       const number = NUMBER_IN[numberIn](account);
-      // An account without user data is none of the old core's.
+      // An account without a number (0) doesn't come from the old core system.
       if (number !== 0n && isWanted(number)) sheet.addAccount(number, account.id);
       count += 1;
       onProgress('listed', count);

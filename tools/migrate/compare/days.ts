@@ -1,13 +1,13 @@
-/** A date, counted in days since 1970-01-01. */
+/** A date, as the number of days since 1970-01-01. */
 export type Day = number;
 
 const MS_PER_DAY = 86_400_000;
 const MS_PER_MINUTE = 60_000;
 const NS_PER_MS = 1_000_000n;
-/** The ledger's timestamps reach from 1970 into 2262. */
+/** The whole years that the ledger's timestamps, from 1970 into 2262, can represent. */
 const [YEAR_MIN, YEAR_MAX] = [1971, 2261];
 
-/** Gives null if the calendar has no such date, or the ledger no time for it. */
+/** Returns the day for a date, or null if it doesn't exist or is outside the years 1971 to 2261. */
 export function dayOf(year: number, month: number, date: number): Day | null {
   if (year < YEAR_MIN || year > YEAR_MAX) return null;
   const time = new Date(Date.UTC(year, month - 1, date));
@@ -15,7 +15,7 @@ export function dayOf(year: number, month: number, date: number): Day | null {
   return isSame ? time.getTime() / MS_PER_DAY : null;
 }
 
-/** Reads a number such as 20260131. Gives null for one that is no date. */
+/** Parses a date written as a number such as 20260131. Returns null if it is not a valid date. */
 export function dayOfNumber(digits: number): Day | null {
   return dayOf(Math.floor(digits / 10_000), Math.floor(digits / 100) % 100, digits % 100);
 }
@@ -24,23 +24,29 @@ export function dayText(day: Day): string {
   return new Date(day * MS_PER_DAY).toISOString().slice(0, 10);
 }
 
-/** Tells when the old core's days end, by the clock on its wall. */
+/**
+ * Maps between the old core banking system's business days and ledger timestamps, given its time
+ * zone and the local time at which a day ends.
+ */
 export class DayEnds {
   readonly #zone: Intl.DateTimeFormat;
   readonly #endMs: number;
-  /** The calendar bounds this, at about 100,000 days. */
+  /**
+   * Cache of each day's last nanosecond. The range of valid years bounds it to about 100,000
+   * entries.
+   */
   readonly #known = new Map<Day, bigint>();
 
   /**
-   * A day ends `endMinutes` after the midnight that begins its date: 1,440 is the next midnight.
-   * Throws a RangeError for a time zone that is not known.
+   * A day ends `endMinutes` after the midnight that begins its date, so 1,440 is the next midnight.
+   * Throws a RangeError for an unknown time zone.
    */
   constructor(timeZone: string, endMinutes: number) {
     this.#zone = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
     this.#endMs = endMinutes * MS_PER_MINUTE;
   }
 
-  /** Gives the last nanosecond of the day. */
+  /** Returns the timestamp of the day's last nanosecond. */
   endOf(day: Day): bigint {
     let end = this.#known.get(day);
     if (end === undefined) {
@@ -58,8 +64,8 @@ export class DayEnds {
   }
 
   /**
-   * A time that clocks show twice in autumn means the first. One that they skip in spring is taken
-   * as if they had not been changed yet.
+   * Converts a local wall-clock time to UTC ms. A time that occurs twice when daylight saving ends
+   * means the first. A skipped time uses the offset from before the change.
    */
   #whenClocksShow(wallMs: number): number {
     const before = wallMs - this.#offsetMs(wallMs - MS_PER_DAY);

@@ -35,7 +35,7 @@ test.each([
   ]);
 });
 
-test('a difference that heals does not hide a later one', async () => {
+test('a difference that disappears again does not hide a later one', async () => {
   // biome-ignore format: a row is easier to read than a column
   expect(await differences([[2, 105], [3, 129], [4, 130], [5, 132]], TRANSFERS)).toMatchObject([
     { agreedOn: null, agreesAgainOn: 3, transfers: 1, suspect: { transfer: { id: 2n } } },
@@ -43,7 +43,7 @@ test('a difference that heals does not hide a later one', async () => {
   ]);
 });
 
-test('balances within the tolerance agree, and their gap is not laid on a transfer', async () => {
+test('balances within the tolerance agree, and their gap is not blamed on a transfer', async () => {
   // biome-ignore format: a row is easier to read than a column
   expect(await differences([[1, 103], [2, 101]], TRANSFERS, 2n)).toMatchObject([
     { agreedOn: 1, suspect: { transfer: { id: 2n } } },

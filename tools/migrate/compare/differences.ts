@@ -3,8 +3,8 @@ import type { History, Movement } from './histories.ts';
 import type { OldBalance } from './worksheet.ts';
 
 /**
- * A transfer whose amount would explain a difference. That is a clue and no proof: other mistakes
- * may add up to the same.
+ * A transfer whose amount would explain a difference between two balances. It is a clue and not
+ * proof, because other mistakes may add up to the same amount.
  *
  * - `same_amount`: without this transfer the balances would agree.
  * - `opposite_side`: they would agree if it had gone the other way.
@@ -13,36 +13,42 @@ import type { OldBalance } from './worksheet.ts';
 export interface Suspect {
   readonly reason: (typeof REASONS)[number];
   readonly transfer: Movement;
-  /** Counts the transfers that fit for this reason. The last of them is named. */
+  /** Number of transfers that fit for this reason. `transfer` is the last of them. */
   readonly alike: number;
 }
 
-/** A run of compared days on which an account's balances differ. */
+/**
+ * A run of consecutive compared days on which an account's ledger balance differs from the old core
+ * banking system's.
+ */
 export interface Difference {
-  /** The day that was compared before the run, or null if the run begins with the first. */
+  /**
+   * The last compared day before the difference arose, or null if it exists from the first compared
+   * day.
+   */
   readonly agreedOn: Day | null;
-  /** The old core's balance on the first day of the run. */
+  /** The old core banking system's balance on the first day of the difference. */
   readonly old: OldBalance;
   readonly ledgerBalance: bigint;
-  /** The day that was compared after the run, or null if the run lasts to the end. */
+  /** The first compared day on which the balances agree again, or null if they never do. */
   readonly agreesAgainOn: Day | null;
-  /** The ledger's balance less the old core's, on the last day of the run. */
+  /** The ledger's balance minus the old core system's, on the last day of the difference. */
   readonly lastDifference: bigint;
   /**
-   * Counts the ledger's transfers since `agreedOn`, up to the end of the run's first day. Without
-   * `agreedOn` they are those of that day.
+   * Number of the ledger's transfers after `agreedOn`, up to the end of the first differing day. If
+   * `agreedOn` is null, only that day's transfers count.
    */
   readonly transfers: number;
   readonly firstTransfer: Movement | null;
   readonly suspect: Suspect | null;
 }
 
-/** The likelier reason comes first. */
+/** Ways in which a transfer may explain a difference, the most likely first. */
 const REASONS = ['same_amount', 'opposite_side', 'from_here_on'] as const;
 
 /**
- * Compares an account on each day of which the old core has a balance. `olds` are in the order of
- * their days. Balances that are at most `tolerance` apart agree.
+ * Compares one account's ledger history with its exported balances `olds`, which must be sorted by
+ * day, and returns each run of differing days. Balances within `tolerance` agree.
  */
 export async function differencesOf(
   olds: readonly OldBalance[],
@@ -51,7 +57,7 @@ export async function differencesOf(
 ): Promise<Difference[]> {
   const isClose = (one: bigint, other: bigint) =>
     one - other <= tolerance && other - one <= tolerance;
-  // Each change counts for the first compared day that is not before its own.
+  // Each change counts towards the first compared day on or after its own day.
   const changes = olds.map(() => 0n);
   let balance = history.opening;
   for await (const movements of history.pages()) {
@@ -73,7 +79,7 @@ export async function differencesOf(
     searches.set(place, new Search(changes[place]!, (amount) => isClose(amount, gap - before)));
   });
   if (searches.size === 0) return [];
-  // A second reading keeps a busy account's transfers out of memory.
+  // A second pass avoids holding a busy account's transfers in memory.
   for await (const movements of history.pages()) {
     for (const movement of movements) searches.get(placeOf(olds, movement.day))?.take(movement);
   }
@@ -91,7 +97,10 @@ export async function differencesOf(
   });
 }
 
-/** Gives the place of the first balance that is not before the day, or -1 before the first of all. */
+/**
+ * Returns the index of the first balance on or after `day` (binary search), or -1 if `day` is
+ * before all of them.
+ */
 function placeOf(olds: readonly OldBalance[], day: Day): number {
   if (day < olds[0]!.day) return -1;
   let [low, high] = [0, olds.length];
@@ -103,11 +112,11 @@ function placeOf(olds: readonly OldBalance[], day: Day): number {
   return low;
 }
 
-/** Looks at the transfers between two compared days for one that explains a new difference. */
+/** Searches the transfers between two compared days for one that explains a new difference. */
 class Search {
   readonly #explains: (amount: bigint) => boolean;
   readonly #suspects = new Map<Suspect['reason'], Suspect>();
-  /** The sum of the changes that are yet to come. */
+  /** Sum of the balance changes that have not yet been passed to `take`. */
   #rest: bigint;
   #transfers = 0;
   #firstTransfer: Movement | null = null;

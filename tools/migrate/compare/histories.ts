@@ -8,43 +8,59 @@ import {
 } from '../../../client/index.ts';
 import { type Day, type DayEnds, dayOfNumber } from './days.ts';
 
-/** A transfer that has changed an account's posted balance. */
+/** A transfer that changed an account's posted balance. */
 export interface Movement {
   readonly id: bigint;
   readonly otherAccountId: bigint;
-  /** The time at which the account's unit booked it. */
+  /** When the account's unit booked the transfer, in ns. */
   readonly timestamp: bigint;
-  /** The old core's day for which it counts. */
+  /** The old core banking system's business day to which the transfer belongs. */
   readonly day: Day;
-  /** The change of the balance, with the sign that the old core would give it. */
+  /** The change of the balance in minor units, in the old core banking system's sign convention. */
   readonly change: bigint;
 }
 
-/** What the ledger has of an account. */
+/** An account's opening balance and posted transfers in the ledger, over the compared period. */
 export interface History {
-  /** The balance before the first of the movements. */
+  /** The account's balance before the first transfer in `pages`. */
   readonly opening: bigint;
-  /** Yields the movements in the order of booking, a page at a time, as often as it is called. */
+  /**
+   * Yields the posted transfers in booking order, a page at a time. Each call starts from the
+   * beginning.
+   */
   pages(): AsyncIterable<readonly Movement[]>;
 }
 
-/** How the ledger's transfers add up to the old core's balances. */
+/**
+ * The old core banking system's conventions for signs and business days, by which the ledger's
+ * transfers are summed for a comparison.
+ */
 export interface Convention {
-  /** The side whose balances the old core writes without a minus. */
+  /** The side whose balances the old core banking system writes as positive. */
   readonly positive: 'credit' | 'debit';
   readonly ends: DayEnds;
-  /** With `user-data-32` a transfer that has a date there, such as 20260131, counts for that day. */
+  /**
+   * How a transfer's business day is determined: by its booking time or, with `user-data-32`, by a
+   * date such as 20260131 in that field, if it has one.
+   */
   readonly dayBy: 'time' | 'user-data-32';
 }
 
-/** One call reads the statements of this many accounts. */
+/** Number of accounts whose statements are read in one call. */
 export const ACCOUNTS_AT_ONCE = 256;
-/** Without such a bound each comparison would read every account from its beginning. */
+/**
+ * How many days before its stated business day a transfer may have been booked and still be
+ * assigned to that day. Without a bound, each comparison would read every account from its
+ * beginning.
+ */
 const BOOKED_AHEAD_DAYS_MAX = 31;
 const UNPOSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 const SPREAD_PARTY = spreadAccountId(0n) >> 64n;
 
-/** Reads what the accounts need to be compared from `firstDay` to `lastDay`, in their order. */
+/**
+ * Returns the history of each account in `ids`, in that order, as needed to compare `firstDay` to
+ * `lastDay`.
+ */
 export async function readHistories(
   client: EvenkeelClient,
   ids: readonly bigint[],
@@ -55,7 +71,7 @@ export async function readHistories(
   const isByTime = dayBy === 'time';
   const before = ends.endOf(firstDay - 1 - (isByTime ? 0 : BOOKED_AHEAD_DAYS_MAX));
   const lastBefore = { to: before, reversed: true, balances: true, limit: 1 };
-  // A transfer that names its day may have been booked at any time since.
+  // A transfer that states its business day may have been booked at any later time.
   const since = { from: before + 1n, to: isByTime ? ends.endOf(lastDay) : 0n };
   const [openings, firstPages] = await Promise.all([
     firstPagesOf(client, ids, lastBefore),
@@ -83,7 +99,10 @@ export async function readHistories(
   return histories;
 }
 
-/** Leaves out spread accounts, which can only be read one by one. */
+/**
+ * Reads the first statement page of all the accounts in one call. Omits spread (sharded) accounts,
+ * which can only be read one by one.
+ */
 async function firstPagesOf(
   client: EvenkeelClient,
   ids: readonly bigint[],

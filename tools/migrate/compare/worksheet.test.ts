@@ -13,7 +13,7 @@ function sheetOf(...rows: (readonly [account: bigint, day: number, balance: bigi
   return sheet;
 }
 
-test('balances come by account and day, and a repeated row once', () => {
+test('balances are ordered by account and day, and a repeated row appears once', () => {
   const sheet = sheetOf(
     [16n, 2, 5n],
     [LARGEST, 1, -LARGEST],

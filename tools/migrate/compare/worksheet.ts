@@ -1,14 +1,14 @@
 import Database from 'better-sqlite3';
 import type { Day } from './days.ts';
 
-/** An account's balance at the end of a day, as the old core has it. */
+/** An account's end-of-day balance, as exported from the old core banking system. */
 export interface OldBalance {
-  /** The account's number in the old core. */
+  /** The account's number in the old core banking system. */
   readonly account: bigint;
   readonly day: Day;
-  /** The balance counts minor units, with the sign that the old core gives it. */
+  /** The balance in minor units, in the old core banking system's sign convention. */
   readonly balance: bigint;
-  /** The place of the row's file among all that were read, from 0 on. */
+  /** Index of the row's file among the input files, from 0. */
   readonly file: number;
   readonly line: number;
 }
@@ -19,12 +19,13 @@ interface StoredBalance extends Omit<OldBalance, 'account' | 'balance'> {
 }
 
 const CACHE_KIB = 32_768;
-/** A finding names at most this many of the ledger's accounts that have one number. */
+/** Maximum number of ledger accounts that are reported as having the same old account number. */
 const NAMESAKES_MAX = 10;
 
 /**
- * Sorts the old core's balances, and sets the ledger's accounts beside them. Both may be larger
- * than memory, so they lie in a temporary database, which SQLite deletes however the process ends.
+ * Sorts the old core banking system's balances, and joins them with the ledger's accounts. Both may
+ * exceed memory, so they are in a temporary database, which SQLite deletes however the process
+ * ends.
  */
 export class Worksheet {
   readonly #db = new Database('');
@@ -53,12 +54,15 @@ export class Worksheet {
     this.#addBalance.run(keyOf(account), day, file, line, `${balance}`);
   }
 
-  /** Call this once, when all balances are added. */
+  /** Sorts the balances. Call it once, after the last `addBalance` and before any read. */
   sort(): void {
     this.#db.exec('INSERT INTO balances SELECT * FROM unsorted ORDER BY account, day, file, line');
   }
 
-  /** Gives two rows that have different balances for one account and day, if there are any. */
+  /**
+   * Returns two rows with different balances for the same account and day, or null if there are
+   * none.
+   */
   contradiction(): readonly [OldBalance, OldBalance] | null {
     const rows = this.#db
       .prepare<[], StoredBalance>(
@@ -72,7 +76,7 @@ export class Worksheet {
     return rows.length === 0 ? null : [rows[0]!, rows[1]!];
   }
 
-  /** Gives null if there are no balances. */
+  /** Returns the first and last day of the balances, or null if there are none. */
   span(): { readonly firstDay: Day; readonly lastDay: Day } | null {
     const span = this.#db
       .prepare<[], { firstDay: Day | null; lastDay: Day }>(
@@ -82,7 +86,9 @@ export class Worksheet {
     return span.firstDay === null ? null : { firstDay: span.firstDay, lastDay: span.lastDay };
   }
 
-  /** Notes that the ledger's account `id` has this number of the old core. */
+  /**
+   * Records that the ledger account `id` has the number `account` in the old core banking system.
+   */
   addAccount(account: bigint, id: bigint): void {
     this.#addAccount.run(keyOf(account), keyOf(id));
   }
@@ -91,7 +97,7 @@ export class Worksheet {
     return this.#idsOf.all(keyOf(account)).map(numberOf);
   }
 
-  /** Yields the balances of each account, one for a day, in the order of accounts and days. */
+  /** Yields each account's balances, one per day, ordered by account and day. */
   *accounts(): Generator<OldBalance[], void, undefined> {
     const all = 'SELECT * FROM balances ORDER BY account, day, file, line';
     let balances: OldBalance[] = [];
@@ -106,7 +112,7 @@ export class Worksheet {
     if (balances.length > 0) yield balances;
   }
 
-  /** Yields the ledger's accounts of which the old core has no balance. */
+  /** Yields the ledger's accounts for which the exported files have no balance. */
   *unlisted(): Generator<{ readonly account: bigint; readonly id: bigint }, void, undefined> {
     const rows = this.#db.prepare<[], { account: string; id: string }>(
       `SELECT * FROM accounts
@@ -121,7 +127,10 @@ export class Worksheet {
   }
 }
 
-/** SQLite's integers have 64 bits. A letter for the count of digits lets texts sort as numbers. */
+/**
+ * Encodes a u128 as text that sorts numerically, because SQLite's integers have only 64 bits: a
+ * letter for the number of hex digits, then the digits.
+ */
 function keyOf(number: bigint): string {
   const digits = number.toString(16);
   return String.fromCharCode(64 + digits.length) + digits;

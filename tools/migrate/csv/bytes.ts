@@ -3,23 +3,26 @@ import { pipeline, type TransformOptions } from 'node:stream';
 import { createGunzip, type ZlibOptions } from 'node:zlib';
 import { FileError } from './file-error.ts';
 
-/** The header must lie within this many bytes. */
+/** Number of bytes at the start of a CSV file within which its header must be found. */
 export const HEAD_BYTES = 65_536;
 const LINE_FEED = 0x0a;
 const GZIP = Buffer.of(0x1f, 0x8b);
-/** Files of .xlsx and .ods, and those of .xls, begin with these bytes. */
+/** Magic bytes of spreadsheet files: ZIP (.xlsx and .ods), and .xls. */
 const WORKBOOKS = [Buffer.from('PK\u0003\u0004'), Buffer.of(0xd0, 0xcf, 0x11, 0xe0)];
 
 type Chunks = AsyncGenerator<Buffer, void, undefined>;
 
 export interface Bytes {
-  /** The first bytes, by which the form of the file is found. */
+  /** The file's first bytes, from which its encoding, delimiter and header are detected. */
   readonly head: Buffer;
-  /** Yields all bytes, those of the head too. */
+  /** All bytes of the file, including `head`. */
   readonly all: AsyncIterable<Buffer>;
 }
 
-/** Opens a file, plain or gzipped. It is read only once, so that it may be a pipe. */
+/**
+ * Opens a file for streaming, and decompresses it if it is gzipped. The file is read only once, so
+ * it may be a pipe.
+ */
 export async function openBytes(path: string): Promise<Bytes> {
   const raw = await withHead(chunksOf(path));
   const beginsWith = (mark: Buffer) => raw.head.subarray(0, mark.length).equals(mark);
@@ -37,7 +40,8 @@ async function* chunksOf(path: string): Chunks {
 }
 
 async function* unzipped(path: string, chunks: AsyncIterable<Buffer>): Chunks {
-  // zlib drops the output of a cut chunk if it knows that chunk to be the last, so none is queued.
+  // zlib drops the output of a truncated chunk if it knows that chunk to be the last, so none is
+  // queued.
   const options: TransformOptions = { writableHighWaterMark: 1 };
   const gunzip = createGunzip(options as ZlibOptions);
   let line = 1;
@@ -46,7 +50,7 @@ async function* unzipped(path: string, chunks: AsyncIterable<Buffer>): Chunks {
     return chunk;
   };
   try {
-    // An error of either stream comes out where the last one is read.
+    // An error of either stream is thrown where the last stream is read.
     for await (const chunk of pipeline(chunks, gunzip, () => {})) yield count(chunk);
   } catch (cause) {
     if (cause instanceof FileError) throw cause;

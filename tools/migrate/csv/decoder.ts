@@ -10,35 +10,41 @@ import { hasTotalWord } from './report-lines.ts';
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const FOREIGN = /\P{ASCII}/u;
-/** Bytes that an encoding has no letter for turn into these. */
+/** Matches the characters that result from bytes that an encoding can't decode. */
 const UNDECODED = /[\ufffd\u0080-\u009f\p{Co}]/u;
-/** Accounts, days, amounts and sides have no other characters. */
+/**
+ * Matches a field that has only characters that occur in account numbers, dates, amounts and sides.
+ */
 const PLAIN_FIELD =
   /^[\p{ASCII}\p{Sc}\p{Zs}\uff01-\uff5e’−–—čłéè年月日년월일원元圆円人民币借贷貸方平]*$/u;
-/** In text that was read as Latin-1, this bar may be the second byte of a letter. */
+/**
+ * In text read as Latin-1, matches a "|" that may really be the second byte of a double-byte
+ * character.
+ */
 const DOUBTFUL_BAR = /[\u0081-\u00fe]\|/;
 
-/** An encoding that has this many faults more than the best one is no longer tried. */
+/** A candidate encoding is dropped once it has this many more faults than the best one. */
 const LEAD_MAX = 1_000;
 
 interface Candidate {
   readonly decoder: TextDecoder;
-  /** The lines so far that made no sense in this encoding. */
+  /** Penalty score for the lines so far that looked wrong in this encoding. */
   faults: number;
-  /** It has had a letter for all bytes so far. */
+  /** Whether this encoding has decoded all bytes so far without a replacement character. */
   isPossible: boolean;
 }
 
 /**
- * Turns a file's bytes into text. The header may leave several encodings open, and the first name
- * with an accent may come after a million rows, so each piece is read in the one that fits best.
+ * Decodes a CSV file whose encoding may be unknown. The header may fit several encodings, and the
+ * first accented name may come after a million rows, so each chunk is decoded in the candidate that
+ * has fitted best so far.
  */
 export class Decoder {
   readonly #path: string;
   readonly #header: Header;
-  /** The numbers of cells that the rows so far have had. */
+  /** The cell counts of the rows seen so far. */
   readonly #widths: ReadonlySet<number>;
-  /** The best comes first. */
+  /** The possible encodings, the best first. */
   readonly #candidates: Candidate[];
   #rest: Buffer = Buffer.alloc(0);
 
@@ -51,13 +57,18 @@ export class Decoder {
     });
   }
 
-  /** The encoding in use, if it was chosen among several. */
+  /**
+   * The encoding in use if it was picked among several candidates and is not UTF-8, otherwise null.
+   */
   get guess(): string | null {
     const { encoding } = this.#candidates[0]!.decoder;
     return this.#candidates.length > 1 && encoding !== 'utf-8' ? encoding : null;
   }
 
-  /** Gives the text of the next bytes, which begins in `line`. Null ends the file. */
+  /**
+   * Decodes the next chunk, whose text begins at line number `line`. Pass null at the end of the
+   * file.
+   */
   decode(piece: Buffer | null, line: number): string {
     const { decoder } = this.#candidates[0]!;
     if (this.#candidates.length === 1 && !DOUBLE_BYTE.includes(decoder.encoding))
@@ -80,7 +91,7 @@ export class Decoder {
     }
     const [best, ...others] = this.#candidates.sort((a, b) => a.faults - b.faults);
     const behind = this.#candidates.findIndex(({ faults }) => faults > best!.faults + LEAD_MAX);
-    // One more stays, so that the choice is still known to be a guess.
+    // Keep at least two candidates, so that the choice is still reported as a guess.
     if (behind > 0) this.#candidates.splice(Math.max(2, behind));
     if (widths !== null) {
       const rivals = others.filter(({ isPossible }) => isPossible).map((one) => texts.get(one)!);
@@ -89,7 +100,10 @@ export class Decoder {
     return texts.get(best!)!;
   }
 
-  /** No letter of these encodings has the byte of a line end in it. */
+  /**
+   * Returns the buffered bytes up to the last line end, and keeps the rest. That never splits a
+   * character, because no multi-byte character of these encodings contains a line-end byte.
+   */
   #wholeLines(piece: Buffer | null): Buffer {
     const bytes = piece === null ? this.#rest : Buffer.concat([this.#rest, piece]);
     const ended = Math.max(bytes.lastIndexOf(LINE_FEED), bytes.lastIndexOf(CARRIAGE_RETURN)) + 1;
@@ -106,26 +120,32 @@ export class Decoder {
       if (!FOREIGN.test(line)) continue;
       const cells = this.#cellsOf(line);
       if (UNDECODED.test(line) || (isLatin && /\P{ASCII}{4}/u.test(line))) faults += 1;
-      // What is read counts for more than names, which may as well be garbled.
+      // Garbled text in a column that is read weighs more than in a name, where it is harmless.
       if (!this.#header.places.every((place) => isPlain(cells[place]))) faults += 2;
       if (widths !== null && !widths.has(cells.length)) faults += 2;
     }
     return faults;
   }
 
-  /** Gives the widths of the rows that all encodings cut alike, or else those that a row may have. */
+  /**
+   * Returns the cell counts of the rows that every encoding splits identically or, if there are
+   * none, the counts that the header allows.
+   */
   #plainWidths(raw: readonly string[]): ReadonlySet<number> {
     const { cells, places } = this.#header;
     const plain = raw.filter((line) => !DOUBTFUL_BAR.test(line)).map((line) => this.#cellsOf(line));
     const rows = plain.filter((row) => row.length > 1 && /^\d+$/.test(row[places[0]!] ?? ''));
     const widths = new Set([...this.#widths, ...rows.map(({ length }) => length)]);
     if (widths.size > 0) return widths;
-    // Rows may end in a bar where the header does not.
+    // Rows may end in a "|" although the header does not.
     const mayBeWider = cells.at(-1) !== '' && raw.some((line) => line.trimEnd().endsWith('|'));
     return new Set(mayBeWider ? [cells.length, cells.length + 1] : [cells.length]);
   }
 
-  /** Takes the text as bytes, in the chosen encoding, and in those that are possible too. */
+  /**
+   * Throws if the encoding makes it uncertain whether a "|" is a delimiter or part of a character.
+   * `texts` is the chunk as Latin-1, in the chosen encoding, and in each other possible encoding.
+   */
   #checkBars(texts: readonly string[], widths: ReadonlySet<number>, first: number): void {
     const [raw, chosen, ...rivals] = texts.map((text) => this.#linesOf(text));
     for (const [i, line] of raw!.entries()) {

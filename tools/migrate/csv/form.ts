@@ -1,47 +1,54 @@
-/** A column that a command needs. */
+/** A CSV column that a command needs. */
 export interface Wanted {
-  /** Its name, or its number from 1 on. */
+  /** The column's name, or its number counted from 1. */
   readonly name: string;
-  /** Knows its other names. The first column with one stands in if none has `name`. */
+  /** Recognizes alternative names. If no column has `name`, the first one that matches is used. */
   readonly isSpelled?: ((name: string) => boolean) | undefined;
-  /** Says what to do if it is missing. */
+  /** Advice for the error message if the column is missing. */
   readonly hint: string;
-  /** Each row has a number in a key column. A total has an amount, but no key. */
+  /**
+   * Helps to distinguish rows from totals: every row has a number in a key column, while a total
+   * has an amount but no key.
+   */
   readonly role?: 'key' | 'amount' | undefined;
   readonly mayBeEmpty?: boolean | undefined;
 }
 
-/** What a command asks of a file. */
+/** What a command expects of a CSV file. */
 export interface Form {
   readonly columns: readonly Wanted[];
-  /** No cell spans lines. A quote that stays open, and a stray carriage return, are then text. */
+  /**
+   * Whether cells may not span lines. An unclosed quote and a stray carriage return are then
+   * ordinary text.
+   */
   readonly isRowPerLine: boolean;
-  /** Without it the encoding is found from the bytes. */
+  /** The file's text encoding. If omitted, it is detected. */
   readonly encoding?: string | undefined;
 }
 
+/** The detected format and header of a CSV file. */
 export interface Header {
-  /** The encodings that give the header the wanted names, the likeliest first. */
+  /** The encodings in which the header has the wanted column names, the most likely first. */
   readonly encodings: readonly string[];
   readonly delimiter: string;
   readonly lineEnd: RegExp;
-  /** The line of the header, or 0 if the file has none. */
+  /** Line number of the header, or 0 if the file has none. */
   readonly line: number;
-  /** The lines above the header that are not empty. */
+  /** Number of non-empty lines above the header. */
   readonly titles: number;
-  /** The cells of the header, or those of the first row if there is none. */
+  /** The header's cells, or the first row's if the file has no header. */
   readonly cells: readonly string[];
-  /** The places of the wanted columns, in their order. */
+  /** Index in a row of each wanted column, in the order in which they were requested. */
   readonly places: readonly number[];
 }
 
 export interface Row {
-  /** The line in which the row begins. */
+  /** Number of the line on which the row begins. */
   readonly line: number;
-  /** All cells of the row, which may be fewer or more than the header has. */
+  /** All cells of the row, which may be fewer or more than the header's. */
   readonly cells: readonly string[];
-  /** The cells of the wanted columns. One that a short row lacks is empty. */
+  /** The cells of the wanted columns. A cell that is missing from a short row is ''. */
   readonly fields: readonly string[];
-  /** False for a last row without a line end. */
+  /** Whether the row has a line ending. Only the last row of a file may not. */
   readonly isEnded: boolean;
 }

@@ -4,12 +4,15 @@ import { FileError, shown } from './file-error.ts';
 import type { Form, Header } from './form.ts';
 import { cellsOf } from './quotes.ts';
 
-/** A comma comes last, because it may also stand in amounts. */
+/** Delimiters to try, in order. The comma is last because it also occurs in amounts. */
 const DELIMITERS = ['\t', ';', '|', ','];
-/** Titles and empty lines may come before the header. */
+/** Maximum line number of the header, which titles and empty lines may precede. */
 const HEADER_LINE_MAX = 1_000;
 
-/** A line as one delimiter cuts it, with the places of the wanted columns. A missing one has -1. */
+/**
+ * A line split by one candidate delimiter, with the index of each wanted column, or -1 if it is
+ * missing.
+ */
 interface Cut {
   readonly line: number;
   readonly delimiter: string;
@@ -17,7 +20,10 @@ interface Cut {
   readonly places: readonly number[];
 }
 
-/** Finds out from its first bytes how a file is written, and where the wanted columns are. */
+/**
+ * Detects a CSV file's encoding, delimiter and header line from its first bytes, and locates the
+ * wanted columns. Throws `FileError` if no line has them all.
+ */
 export function findHeader(path: string, head: Buffer, form: Form): Header {
   const readings = encodingsOf(head, form.encoding).map((encoding) => {
     const start = new TextDecoder(encoding).decode(head.subarray(0, 2 * HEAD_BYTES));
@@ -76,7 +82,10 @@ function cutOf(text: string, line: number, delimiter: string, form: Form): Cut {
   return { line, delimiter, cells, places };
 }
 
-/** In a file without a header the first row stands in for it. */
+/**
+ * Whether a line has all the wanted columns. If columns are given by number, the file has no
+ * header, and this finds its first data row instead.
+ */
 function isHeader(cut: Cut, form: Form): boolean {
   if (cut.places.includes(-1)) return false;
   const key = cut.cells[cut.places[0]!]!;
@@ -96,7 +105,10 @@ function checkNames(path: string, { line, cells, places }: Cut): void {
     throw new FileError(path, line, `two columns are named ${shown(cells[twice]!)}`);
 }
 
-/** Refuses rows above the header, as sorting a file or joining two leaves them. */
+/**
+ * Returns the number of non-empty lines above the header. Throws if one looks like a data row, as
+ * happens when a file is sorted or two are concatenated.
+ */
 function countTitles(path: string, lines: readonly string[], header: Cut, form: Form): number {
   const titles = lines.map((text) => cellsOf(text, header.delimiter, true));
   const row = titles.findIndex((cells) => {
@@ -112,7 +124,7 @@ function countTitles(path: string, lines: readonly string[], header: Cut, form: 
   throw new FileError(path, row + 1, problem);
 }
 
-/** People may write `account_id` as 'Account ID'. */
+/** Normalizes a column name for comparison, so that 'Account ID' equals `account_id`. */
 export function comparable(name: string): string {
   return name
     .normalize('NFKC')

@@ -1,9 +1,9 @@
 import { type Options, parse } from 'csv-parse/sync';
 
-/** This keeps a quote that is never closed from pulling the rest of a file into one row. */
+/** Size limit of a row, which keeps an unclosed quote from swallowing the rest of the file. */
 const ROW_BYTES_MAX = 65_536;
 
-/** Parses rows that end in line feeds. Throws `CsvError` for a misplaced quote. */
+/** Parses CSV rows that end in line feeds. Throws `CsvError` for a misplaced quote. */
 export function parseRows(text: string, options: Options): string[][] {
   return parse(text, {
     max_record_size: ROW_BYTES_MAX,
@@ -15,7 +15,10 @@ export function parseRows(text: string, options: Options): string[][] {
   });
 }
 
-/** If the last quote of a line opens a cell, escapes it, so that it is read as text. */
+/**
+ * If the last quote of a line opens a cell that is never closed, escapes it so that it is read as
+ * text.
+ */
 export function withoutOpenQuote(line: string, delimiter: string): string {
   const at = line.lastIndexOf('"');
   let start = at;
@@ -30,7 +33,7 @@ export function withoutOpenQuote(line: string, delimiter: string): string {
   }
 }
 
-/** Cuts one line by itself. Gives no cells if its quotes don't fit this delimiter. */
+/** Splits a single line into cells. Returns none if its quotes are invalid with this delimiter. */
 export function cellsOf(line: string, delimiter: string, isLenient: boolean): string[] {
   if (!line.includes('"')) return line.split(delimiter).map((cell) => cell.trim());
   try {

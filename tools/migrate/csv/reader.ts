@@ -5,18 +5,19 @@ import type { Form, Header, Row } from './form.ts';
 import { parseRows, withoutOpenQuote } from './quotes.ts';
 
 const PIECE_BYTES = 65_536;
-/** This keeps a file without line ends from becoming one string. */
+/** Length limit of a line, which keeps a file without line endings from being buffered whole. */
 const LINE_CHARACTERS_MAX = 2 ** 20;
 /**
- * DOS and mainframes end a file with Ctrl-Z, and each of joined files may begin with a byte-order
- * mark. Inside a line either is a sign of damage, and stays so that its field is refused.
+ * Matches a Ctrl-Z or byte-order mark at the edge of a line. DOS and mainframes end a file with
+ * Ctrl-Z, and each of several concatenated files may begin with a byte-order mark. Inside a line
+ * either means corruption, and is kept so that its field is refused.
  */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: Ctrl-Z is what is looked for.
 const FILE_MARKS = /^[\u001a\ufeff]+|(?<!\u001a)\u001a+$/g; // oxlint-disable-line no-control-regex
 
 /**
- * Turns the bytes of a CSV file of any size into rows, and hands those below the header to `take`,
- * except for empty ones. Throws `FileError` for the first fault.
+ * Streaming CSV parser. Passes each non-empty row below the header to `take`. Throws `FileError` at
+ * the first error.
  */
 export class CsvReader {
   readonly #path: string;
@@ -25,7 +26,7 @@ export class CsvReader {
   readonly #amountPlaces: readonly number[];
   readonly #take: (row: Row) => void;
   readonly #decoder: Decoder;
-  /** The text that is not yet a whole row, and the line in which it begins. */
+  /** Decoded text that doesn't yet form a complete row. It begins at line number `#line`. */
   #rest = '';
   #line = 1;
 
@@ -58,7 +59,7 @@ export class CsvReader {
   #readPiece(piece: Buffer | null): void {
     const line = this.#line + this.#rest.split('\n').length - 1;
     const text = this.#rest + this.#decoder.decode(piece, line);
-    // A carriage return waits for the line feed that may follow it.
+    // Hold back a carriage return, because a line feed may follow it.
     const end = text.endsWith('\r') ? -1 : text.length;
     this.#readLines(text.slice(0, end));
     this.#rest += text.slice(end);
@@ -71,12 +72,15 @@ export class CsvReader {
     this.#rest = [...this.#parse(lines, true), last].join('\n');
   }
 
-  /** Takes the rows of these lines. Returns the lines of a last row whose quote is still open. */
+  /**
+   * Parses these lines and emits their rows. Returns the lines of a final row whose quote is still
+   * open.
+   */
   #parse(marked: readonly string[], isEnded: boolean): string[] {
     const lines = marked.map((line) => line.replace(FILE_MARKS, ''));
     const { delimiter, line: headerLine } = this.#header;
     this.#line += lines.splice(0, headerLine + 1 - this.#line).length;
-    // csv-parse takes several times as long, and adds nothing where there is no quote.
+    // Fast path: csv-parse takes several times as long, and is only needed for quotes.
     if (!lines.some((line) => line.includes('"'))) {
       for (const line of lines) {
         const cells = line.split(delimiter).map((cell) => cell.trim());
@@ -105,7 +109,10 @@ export class CsvReader {
     return lines.slice(this.#line - first);
   }
 
-  /** Two stray quotes, such as ditto marks, would hide all rows between them in one cell. */
+  /**
+   * Whether a line inside a quoted cell looks like a data row. Two stray quotes, such as ditto
+   * marks, would otherwise hide all rows between them in one cell.
+   */
   #isRowItself(line: string): boolean {
     const { delimiter, places } = this.#header;
     const cells = line.split(delimiter);

@@ -1,27 +1,34 @@
-/** The rows between two totals. */
+/** The sum and the number of the rows between two lines of totals. */
 export interface Section {
   sum: bigint;
   rows: number;
 }
 
-/** Adds up the rows of a file, to tell a total without a label from a row without a key. */
+/**
+ * Adds up a file's rows section by section, to distinguish an unlabelled total from a row whose key
+ * is missing.
+ */
 export class Sums<Total> {
-  /** Rows may be added to a section after it is closed, once their amounts are understood. */
+  /**
+   * The open section. A caller may keep it and add rows after it is closed, once their amounts are
+   * unambiguous.
+   */
   current: Section = { sum: 0n, rows: 0 };
   readonly #closed: (readonly [Section, Total | null])[] = [];
 
-  /** Ends a section at a total. Null stands for one that needs no check. */
+  /** Closes the current section at a line of totals. Pass null for a total that needs no check. */
   close(total: Total | null): void {
     this.#closed.push([this.current, total]);
     this.current = { sum: 0n, rows: 0 };
   }
 
   /**
-   * Gives the first total that is not the sum of the rows since the start or since an earlier total.
-   * `claimOf` gives its amount, and how many rows it must cover at least.
+   * Returns the first total that is not the sum of the rows since the start or since an earlier
+   * total, or null. `claimOf` returns a total's amount and the minimum number of rows that it must
+   * cover, or null if it can't be a total.
    */
   firstWrong(claimOf: (total: Total) => Section | null): Total | null {
-    /** Maps each running sum to the fewest rows after which it stood at a total. */
+    /** For each running sum seen at a total, the smallest row count at which it occurred. */
     const earlier = new Map([[0n, 0]]);
     let [sum, rows] = [0n, 0];
     for (const [section, total] of this.#closed) {

@@ -6,7 +6,9 @@ import { CsvReader } from './reader.ts';
 import { kindOf, type LineKind } from './report-lines.ts';
 import { Widths } from './widths.ts';
 
-/** So many lines that are left out of a file are named. Further ones are counted. */
+/**
+ * Maximum number of skipped lines that are reported individually. Further ones are only counted.
+ */
 const NAMED_MAX = 100;
 const LEFT_OUT_AS = {
   sum: 'the sum of the rows above it',
@@ -17,19 +19,20 @@ const LEFT_OUT_AS = {
   text: 'a text without an amount',
 } as const satisfies Partial<Record<LineKind, string>>;
 
-/** The command that reads a table. */
+/** Receives the data rows and totals of a CSV table. */
 export interface Taker {
   row(row: Row): void;
   /**
-   * Gets each total. One without a plain label may be a row that has lost its key: the taker must
-   * refuse the file unless its amount is the sum of rows above it.
+   * Receives each line of totals. One without a clear label may be a row whose key is missing, so
+   * the handler must refuse the file unless its amount is the sum of rows above it.
    */
   total(row: Row, isLabelled: boolean): void;
 }
 
 /**
- * Reads the table in a report or an export. It hands on the rows, and leaves out what stands around
- * and between them. Throws `FileError` for the first fault, so rows count only after `end`.
+ * Extracts the table from a CSV report or export: passes on data rows and totals, and skips titles,
+ * rules and repeated headers. Throws `FileError` at the first error, possibly only in `end`, so the
+ * rows are not valid before that returns.
  */
 export class Table {
   readonly header: Header;
@@ -42,7 +45,10 @@ export class Table {
   readonly #notes: string[] = [];
   readonly #unnamed = new Map<string, number>();
 
-  /** The encoding and the header are found in `head`. It must be given to `write` as well. */
+  /**
+   * Detects the encoding and the header in `head`, the file's first bytes. Those bytes must also be
+   * passed to `write`.
+   */
   constructor(path: string, head: Buffer, form: Form, taker: Taker) {
     this.header = findHeader(path, head, form);
     this.#path = path;
@@ -63,7 +69,10 @@ export class Table {
     this.#reader.write(bytes);
   }
 
-  /** Gives a note for the user on everything that was left out. */
+  /**
+   * Finishes reading and runs the final checks. Returns messages for the user about all skipped
+   * lines.
+   */
   end(): string[] {
     this.#reader.end();
     this.#widths.check();
@@ -80,7 +89,7 @@ export class Table {
 
   #take(row: Row): void {
     const hasKey = /^\d+$/.test(row.fields[0]!);
-    // A spreadsheet that has read the file with another delimiter saves empty rows like this.
+    // A spreadsheet that read the file with another delimiter saves empty rows like this.
     if (!hasKey && row.cells.every((cell) => /^[\s,;"]*$/.test(cell))) return;
     const kind = hasKey ? 'row' : this.#kindOf(row);
     if (kind === 'other header') {

@@ -3,48 +3,60 @@ import type { Form, Header, Row } from './form.ts';
 
 const LETTER = /\p{L}/u;
 const NUMBER = /^(?=.*\d)\P{L}+$/u;
-/** Two cells that make one amount with thousands. */
+/** Matches two joined cells that form one amount with a thousands comma. */
 const SPLIT_THOUSANDS = /^[-+(]?[1-9]\d{0,2},\d{3}\.\d\d(?!\d)/;
 
-/** A row whose wanted cells could also stand further to the right. */
+/** A row whose wanted cells may have been shifted to the right by an unquoted delimiter. */
 interface Doubt {
   readonly row: Row;
-  /** The last wanted cell could stand this many places further on. */
+  /** Number of columns by which the last wanted cell may have been shifted. */
   readonly reach: number;
-  /** The last place at which a text goes on in the next cell, or -1. */
+  /** Index of the last unread column whose text may continue in the next cell, or -1. */
   readonly split: number;
 }
 
-/** What the rows of one width have in the columns that are not read. Each place has its first row. */
+/**
+ * What the rows with one cell count contain in the unread columns: by column index, the first row
+ * with text there, and the first with a number.
+ */
 interface Shape {
   readonly texts: Map<number, Row>;
   readonly numbers: Map<number, Row>;
 }
 
 /**
- * Finds rows in which a field holds the delimiter without quotes. All later cells then move to the
- * right, and the column before a balance is read in its place. If the last column is empty, such a
- * row looks like one that merely ends in a delimiter, so it is held against the other rows.
- * So is a short row, whose cells have moved to the left if it lacks a field before its end.
+ * Detects CSV rows whose cells are shifted, so that the wrong column would be read as a balance.
+ *
+ * An unquoted delimiter in a field shifts all later cells to the right. If the last column is
+ * empty, such a row looks like one that merely ends in a delimiter, so it is compared with the
+ * other rows. So is a short row, whose cells are shifted to the left if a field in the middle is
+ * missing.
  */
 export class Widths {
-  /** The numbers of cells that rows have had. */
+  /** The cell counts of the rows seen so far. */
   readonly seen = new Set<number>();
   readonly #path: string;
   readonly #header: Header;
   readonly #form: Form;
-  /** The place of the last wanted column, and those of the other columns before it. */
+  /** Index of the last wanted column. */
   readonly #last: number;
+  /** Indexes of the unread columns before the last wanted one. */
   readonly #free: readonly number[];
   readonly #mayLastBeEmpty: boolean;
-  /** The first row of each kind that may be shifted. */
+  /** The first possibly shifted row for each combination of cell count, `reach` and `split`. */
   readonly #doubts = new Map<string, Doubt>();
-  /** Widths above the header's at which a row can't have moved. */
+  /** Cell counts above the header's that some row has although it can't be shifted. */
   readonly #proven = new Set<number>();
-  /** Those at which a row has shown no sign of a split field. That excuses no row that has one. */
+  /**
+   * Cell counts above the header's that some row has without any sign of a split field. That
+   * doesn't excuse a row with such a sign.
+   */
   readonly #harmless = new Set<number>();
   readonly #shapes = new Map<number, Shape>();
-  /** The widest row whose amount goes on in the next cell, as thousands do. */
+  /**
+   * The widest row whose amount seems to continue in the next cell, as with an unquoted thousands
+   * comma.
+   */
   #withThousands: Row | undefined;
   #narrowest: Row | undefined;
   #rows = 0;
@@ -81,14 +93,17 @@ export class Widths {
     if (!this.#doubts.has(kind)) this.#doubts.set(kind, { row, reach, split });
   }
 
-  /** Refuses the first row that may be shifted. This is known only when all rows have been seen. */
+  /**
+   * Throws for the first row that may be shifted. Call it after the last row, because the decision
+   * depends on all rows.
+   */
   check(): void {
     const { line: headerLine, cells: names } = this.#header;
     for (const { row, reach, split } of this.#doubts.values()) {
       const { cells: narrow, line } = this.#narrowest!;
       const width = row.cells.length;
       const isBeyond = headerLine === 0 || width > names.length;
-      // Where rows leave out their empty last cells, only a text in a column of numbers tells.
+      // If rows omit their trailing empty cells, only text in a numeric column reveals a shift.
       const isMisplaced = split >= 0 && this.#narrowerWithNumber(width, split + 1) !== undefined;
       if (reach <= width - narrow.length && (isBeyond || isMisplaced))
         throw this.#refusal(row, narrow.length, ` as in line ${line}`);
@@ -107,7 +122,7 @@ export class Widths {
     this.#checkShortRows();
   }
 
-  /** Refuses a row that has a number in a column where wider rows have only texts. */
+  /** Throws for a short row that has a number in a column where wider rows have only text. */
   #checkShortRows(): void {
     for (const [width, { texts, numbers }] of this.#shapes) {
       for (const [place, { line }] of texts) {
@@ -155,7 +170,7 @@ export class Widths {
   }
 
   #reachOf(cells: readonly string[]): number {
-    // Of the delimiters only a comma can stand inside a wanted field.
+    // Of the delimiters, only a comma can occur inside a wanted field.
     if (this.#free.length === 0 && this.#header.delimiter !== ',') return Infinity;
     if (this.#mayLastBeEmpty) return 1;
     const alike = /\d/.test(cells[this.#last]!) ? /\d|^\P{L}*[-–—]/u : /./;
@@ -164,7 +179,10 @@ export class Widths {
     return Infinity;
   }
 
-  /** An amount with a comma falls into two cells, of which the first looks fine. */
+  /**
+   * Whether an amount may have been split at its comma into two cells, the first of which looks
+   * valid.
+   */
   #hasSplitAmount(cells: readonly string[]): boolean {
     const { delimiter, places } = this.#header;
     if (delimiter !== ',') return false;

@@ -2,8 +2,8 @@ import type { Operation, Purpose, Side } from '../book/book.ts';
 import type { Random } from './random.ts';
 
 /**
- * The generator's customers pay, withdraw and save by these rules. Amounts and balances are in
- * haler.
+ * The rules by which generated customers pay, withdraw and save. Amounts and balances are in haler
+ * (1/100 CZK).
  */
 
 const PARTNER_BANKS = 'AB CD EF GH IJ KL MN OP QR ST UV WX YZ'.split(' ');
@@ -11,9 +11,9 @@ const CROWN = 100;
 const STATEMENT_FEE = 14.6 * CROWN;
 const INTEREST_PERCENT_A_YEAR = 3;
 const SANCTION_PERCENT_A_MONTH = 1;
-/** Every month has at least this many bank days. */
+/** Minimum number of business days in a month. */
 const BANK_DAYS_A_MONTH = 20;
-/** A payment that the balance does not cover is made with this probability. */
+/** Probability that a payment is made although the balance doesn't cover it. */
 const OVERDRAW_CHANCE = 0.2;
 
 export interface Movement {
@@ -25,7 +25,7 @@ export interface Movement {
   readonly partnerAccount?: string;
 }
 
-/** A payment that comes on the same bank day of every month, from or to the same partner. */
+/** A monthly payment on a fixed business day, from or to a fixed counterparty. */
 interface StandingOrder {
   readonly bankDay: number;
   readonly movement: Movement;
@@ -72,12 +72,12 @@ export function cashDeposit(random: Random): Movement {
 }
 
 /**
- * Yields what a customer wants to do on the nth bank day of a month. `settle` decides whether it
- * happens.
+ * Yields the transactions that a customer attempts on the nth business day of a month. `settle`
+ * decides whether each is booked.
  */
 export function* wishes(customer: Customer, bankDay: number, random: Random): Generator<Movement> {
   for (const order of customer.orders) if (order.bankDay === bankDay) yield order.movement;
-  // Withdrawals grow with the balance, so that no balance grows without limit in a long book.
+  // Withdrawals grow with the balance, so that no balance grows without limit in a long file.
   if (random.chance(0.14)) yield withdrawal('cash-withdrawal', customer, random);
   if (random.chance(0.02)) yield withdrawal('card-withdrawal', customer, random);
   if (random.chance(0.04)) yield cashDeposit(random);
@@ -93,7 +93,7 @@ function withdrawal(
   return { side: 'debit', operation, purpose: '', amount };
 }
 
-/** Yields the bank's own bookings at the end of a month. */
+/** Yields the interest and fees that the bank books for a customer at the end of a month. */
 export function* monthEnd({ balance }: Customer): Generator<Movement> {
   const interest = Math.floor((balance * INTEREST_PERCENT_A_YEAR) / 1_200);
   if (interest > 0) {
@@ -108,7 +108,8 @@ export function* monthEnd({ balance }: Customer): Generator<Movement> {
 }
 
 /**
- * Books a movement. Gives false, and books nothing, if the customer's balance does not cover it.
+ * Applies a transaction to the customer's balance, and returns whether it did. An uncovered debit
+ * is usually refused, except for the bank's own charges.
  */
 export function settle(customer: Customer, movement: Movement, random: Random): boolean {
   const { side, purpose, amount } = movement;

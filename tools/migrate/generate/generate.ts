@@ -10,26 +10,28 @@ import {
 } from './customers.ts';
 import { Random } from './random.ts';
 
-/** These rows last for a minute at 2,000 rows/s, and a quarter longer. */
+/** Default number of generated rows: 75 s of load at 2,000 rows/s. */
 export const ROWS_DEFAULT = 150_000;
 export const ACCOUNTS_DEFAULT = 1_500;
 const ROWS_MAX = 10_000_000;
-/** This many rows take about a thousand years of bank days, and keep the year in four digits. */
+/** Limit on rows per account. That many span about 1,000 years, so the year still has 4 digits. */
 const ROWS_PER_ACCOUNT_MAX = 100_000;
 const CHUNK_CHARACTERS = 65_536;
 const DAY_MS = 86_400_000;
 const FIRST_DAY_MS = Date.UTC(2024, 0, 1);
 
 export interface GenerateOptions {
-  /** A whole number from 0 to 2^53 - 1. The same options always give the same bytes. */
+  /**
+   * Random seed, a whole number from 0 to 2^53 - 1. The same options always produce the same bytes.
+   */
   readonly seed: number;
   readonly rows?: number;
   readonly accounts?: number;
 }
 
 /**
- * Writes a bank's book in chunks of text. It starts with an opening deposit for each account, and
- * every recorded balance is the sum of the account's rows so far.
+ * Generates a synthetic transaction file (book) as chunks of CSV text. It starts with an opening
+ * deposit for each account, and every recorded balance is the sum of the account's rows so far.
  */
 export function generateBook(options: GenerateOptions): Generator<string> {
   const rows = options.rows ?? ROWS_DEFAULT;
@@ -72,7 +74,10 @@ interface Booking {
   readonly movement: Movement;
 }
 
-/** Yields the bank's bookings day by day, without end. Each one is settled before it is yielded. */
+/**
+ * Yields transactions day by day, without end. Each is applied to its customer's balance before it
+ * is yielded.
+ */
 function* bookings(customers: readonly Customer[], random: Random): Generator<Booking> {
   const opening = customers.map((customer) => ({ customer, movement: cashDeposit(random) }));
   yield* settleAll(opening, isoDay(FIRST_DAY_MS), random);

@@ -1,6 +1,6 @@
 /**
- * A seeded random generator (sfc32). It must never change, so that a seed gives the same book for
- * ever.
+ * A seeded random generator (sfc32). It must never change, so that a seed always generates the same
+ * transaction file.
  */
 export class Random {
   #a: number;
@@ -27,7 +27,7 @@ export class Random {
   }
 
   /**
-   * Gives a whole number from `low` to `high`, both included. The range may have at most 2^32
+   * Returns a whole number from `low` to `high`, inclusive. The range may have at most 2^32
    * numbers.
    */
   integer(low: number, high: number): number {

@@ -1,11 +1,11 @@
 import { CZK } from '../../terminal/money.ts';
 
-/** All accounts and transfers of a bank's book are in this ledger. */
+/** The ledger (CZK) of all accounts and transfers that `evenkeel replay` creates. */
 export const BOOK_LEDGER = CZK.numeric;
 
 /**
- * The first digit follows the chart of accounts: 1 for assets, 2 for liabilities, 4 for income and
- * 5 for expenses.
+ * Account codes used by a replay. The first digit follows the chart of accounts: 1 for assets, 2
+ * for liabilities, 4 for income and 5 for expenses.
  */
 export const AccountCode = {
   cash: 1010,
@@ -18,7 +18,7 @@ export const AccountCode = {
 
 export type BankAccountKind = Exclude<keyof typeof AccountCode, 'customer'>;
 
-/** An account to create before the book is replayed. Ids and user data are u128. */
+/** An account to create before a transaction file is replayed. */
 export interface PlannedAccount {
   readonly id: bigint;
   readonly ledger: number;
@@ -27,10 +27,13 @@ export interface PlannedAccount {
 }
 
 const U64_MAX = 2n ** 64n - 1n;
-/** The letters 'BANK' in these bits keep the bank's ids apart from small ones that people type. */
+/**
+ * Prefix of the bank's internal account ids: 'BANK' in ASCII, which keeps them apart from the small
+ * ids that people type.
+ */
 const BANK_ID_BASE = 0x4241_4e4bn << 32n;
 
-/** Joins the two halves of a u128. */
+/** Combines two 64-bit halves into a u128. */
 export function u128(high: bigint, low: bigint): bigint {
   if (high < 0n || high > U64_MAX || low < 0n || low > U64_MAX) {
     throw new RangeError(`not two halves of a u128: ${high}, ${low}`);
@@ -39,8 +42,8 @@ export function u128(high: bigint, low: bigint): bigint {
 }
 
 /**
- * The customer's number is the upper half of the id, so that a second account of the same customer
- * would be in the same slot.
+ * Returns a customer's account id. The customer's number is its upper 64 bits, so a second account
+ * of that customer would be in the same hash slot and unit.
  */
 export function customerAccountId(accountNumber: number): bigint {
   if (!Number.isSafeInteger(accountNumber) || accountNumber < 1) {
@@ -50,11 +53,10 @@ export function customerAccountId(accountNumber: number): bigint {
 }
 
 /**
- * Gives the id of an account of the bank itself. It consists of the code of its kind and the two
- * letters of a partner bank, which are '' for the general partner account.
+ * Returns the id of one of the bank's internal accounts, made of its kind's code and the two
+ * letters of a partner bank ('' for the general partner account).
  *
- * These ids must never change, because a second replay of a book finds its accounts and transfers
- * by them.
+ * These ids must never change, because a repeated replay finds its accounts and transfers by them.
  */
 export function bankAccountId(kind: BankAccountKind, partnerBank = ''): bigint {
   if (kind !== 'partnerBank' && partnerBank !== '') {
@@ -69,8 +71,8 @@ export function bankAccountId(kind: BankAccountKind, partnerBank = ''): bigint {
 }
 
 /**
- * Gives all accounts of the bank itself that a book may need. Each transfer of a book has one of
- * them on one side.
+ * Returns the ids of all the bank's internal accounts that a replay may use. Every replayed
+ * transfer has one of them on one side.
  */
 export function allBankAccountIds(): bigint[] {
   const letters = Array.from({ length: 26 }, (_, i) => String.fromCharCode(65 + i));

@@ -41,7 +41,7 @@ describe('balances', () => {
     expect(compareBalances(rows, [500n, 100n, -320n, 62n])).toEqual(statistics);
   });
 
-  test('that are not one a row are refused', () => {
+  test('are refused unless there is one per row', () => {
     expect(() => compareBalances(rows, [1n])).toThrow('1 balances for 4 rows');
   });
 });
@@ -61,7 +61,7 @@ describe('the real book of 1993 and 1994', () => {
     return;
   }
 
-  test('adds up to the balances that the bank recorded, but for its rounding', async () => {
+  test('adds up to the balances that the bank recorded, except for its rounding', async () => {
     const book = await readBook(REAL_BOOK);
     const balances = expectedBalances(book.rows);
     expect(compareBalances(book.rows, balances)).toEqual({
@@ -75,7 +75,7 @@ describe('the real book of 1993 and 1994', () => {
     expect(formatMoney(sum(finals.values()), CZK)).toBe('39,296,762.80 CZK');
   });
 
-  test("needs 17 of the bank's own accounts", async () => {
+  test("needs 17 of the bank's internal accounts", async () => {
     expect(planAccounts((await readBook(REAL_BOOK)).rows)).toHaveLength(1_229 + 17);
   });
 });

@@ -1,28 +1,26 @@
 import type { BookRow } from '../book/book.ts';
 
-/**
- * Tells how the balances after each row agree with those that the bank recorded, in minor units.
- */
+/** How well the balances after each row match those recorded in the transaction file. */
 export interface BalanceStatistics {
   readonly rows: number;
   readonly balancesExact: number;
-  /** The largest difference, without its sign. */
+  /** The largest absolute difference from a recorded balance, in minor units. */
   readonly balanceOffMax: bigint;
 }
 
-/** Gives the amount that the bank owes the customer. */
+/** Returns the amount that the bank owes the customer: posted credits minus posted debits. */
 export function customerBalance(account: { creditsPosted: bigint; debitsPosted: bigint }): bigint {
   return account.creditsPosted - account.debitsPosted;
 }
 
-/** Gives the amount that the row adds to its customer's balance. */
+/** Returns the signed amount that a row adds to its customer's balance. */
 export function changeOf(row: BookRow): bigint {
   return BigInt(row.side === 'credit' ? row.amount : -row.amount);
 }
 
 /**
- * Gives the customer's balance after each row by plain addition, in the order of the book. Balances
- * begin with `opening`, by account number, or with zero.
+ * Returns the customer's balance after each row, computed by adding up the rows in order. Balances
+ * start at `opening`, keyed by account number, or at 0.
  */
 export function expectedBalances(
   rows: readonly BookRow[],
@@ -37,8 +35,8 @@ export function expectedBalances(
 }
 
 /**
- * Compares the customer's balance after each row, `balances[i]` for `rows[i]`, with the recorded
- * one.
+ * Compares the customer's balance after each row (`balances[i]` for `rows[i]`) with the balance
+ * recorded in that row.
  */
 export function compareBalances(
   rows: readonly BookRow[],

@@ -8,28 +8,34 @@ import { bookingId } from './plan.ts';
 
 const IDS_AT_ONCE = 8_000;
 
-/** The transaction of a row as it was booked before. */
+/** A row's transaction as an earlier replay booked it. */
 export interface BookedBefore {
   readonly transfer: Transfer;
-  /** The fields in which the row differs from its booking. */
+  /**
+   * Descriptions of the fields in which the row differs from the booked transfer. Empty if they
+   * match.
+   */
   readonly changes: readonly string[];
   /**
-   * Counts the bookings of the transaction. An earlier release could make more than one by mistake.
+   * Number of times that the transaction is booked. An earlier release could book it more than once
+   * by mistake.
    */
   readonly times: number;
 }
 
-/** The part of a book that the ledger has before the replay. */
+/** What the ledger already contains of a transaction file before a replay starts. */
 export interface Before {
-  /** Maps a transaction_id to its booking. */
+  /** The transactions that are already booked, by transaction_id. */
   readonly booked: ReadonlyMap<number, BookedBefore>;
-  /** Maps an account number to the customer's balance. Customers without an account are missing. */
+  /**
+   * Each customer's current balance, by account number. Customers without an account are missing.
+   */
   readonly balances: ReadonlyMap<number, bigint>;
 }
 
 /**
- * Reads the bookings of these rows and the balances of their customers. `onLooked` gets the number
- * of rows that were looked for.
+ * Reads which of `rows` are already booked, and their customers' balances. `onProgress` receives
+ * the number of rows searched for so far.
  */
 export async function readBefore(
   clients: readonly EvenkeelClient[],
@@ -73,7 +79,7 @@ export async function readBefore(
   return { booked, balances };
 }
 
-/** Prefers the booking that equals the row, if there is one. */
+/** Compares a row with the transfers found for it, preferring one that matches. */
 function compared(row: BookRow, found: readonly Transfer[]): BookedBefore {
   const all = found.map((transfer) => ({ transfer, changes: changesOf(row, transfer) }));
   const same = all.find(({ changes }) => changes.length === 0) ?? all[0]!;

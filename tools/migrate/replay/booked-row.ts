@@ -4,13 +4,17 @@ import { type PlannedTransfer, planTransfer } from './plan.ts';
 
 const DATE = /^(\d{4})(\d{2})(\d{2})$/;
 
-/** Gives the customer of a booked row, and the change of their balance. */
+/**
+ * Returns the customer of a replayed transfer, the customer's side, and the change of their
+ * balance.
+ */
 export function customerOf({ creditAccountId, debitAccountId, amount }: Transfer): {
   readonly accountId: number;
   readonly side: Side;
   readonly change: bigint;
 } {
-  // An account of the bank itself has 0 where others have the customer's number.
+  // The bank's internal accounts have 0 in the upper 64 bits, where a customer's have the
+  // customer's number.
   const party = creditAccountId >> 64n;
   return party === 0n
     ? { accountId: Number(debitAccountId >> 64n), side: 'debit', change: -amount }
@@ -18,8 +22,8 @@ export function customerOf({ creditAccountId, debitAccountId, amount }: Transfer
 }
 
 /**
- * Gives the differences between a row and its booking, named by the file's columns. The recorded
- * balance and the partner's account are not booked, and so not compared.
+ * Returns the differences between a row and its booked transfer, described with the file's column
+ * names. The recorded balance and the partner's account are not booked, and so not compared.
  */
 export function changesOf(row: BookRow, booked: Transfer): string[] {
   const planned = planTransfer(row);

@@ -2,17 +2,17 @@ import type { EvenkeelClient, Transfer } from '../../../client/index.ts';
 import type { BookRow } from '../book/book.ts';
 import { BOOK_LEDGER } from './accounts.ts';
 
-/** This many rows are looked for at a time, each by a read of its own. */
+/** Number of concurrent queries when rows are searched for individually. */
 const READS_AT_ONCE = 256;
-/** A page of the whole ledger costs about as much as this many reads of single rows. */
+/** Cost of reading one page of the whole ledger, expressed in queries for single rows. */
 const READS_A_PAGE = 512;
 
 /**
- * Finds bookings that the release of 2026-12-22 made of these rows, by transaction_id. Some rows
- * were booked more than once, and all of their bookings are given.
+ * Finds the transfers that the release of 2026-12-22 booked for `rows`, keyed by transaction_id. A
+ * row may have several.
  *
- * The ids of these bookings have the line in the file above the transaction_id. The row may be in
- * another line today, so only the user data leads to them.
+ * That release put the row's line number into the upper half of the transfer id. The row may be on
+ * another line by now, so its transfers can only be found by their user data.
  */
 export async function findByLine(
   clients: readonly EvenkeelClient[],
@@ -47,8 +47,8 @@ export async function findByLine(
 }
 
 /**
- * Reads all transfers of the ledger. Gives false if it would be faster to look for each row by
- * itself.
+ * Passes all transfers of the ledger to `take`. Gives up and returns false once querying each of
+ * the `rows` individually would be cheaper.
  */
 async function readAll(
   client: EvenkeelClient,

@@ -7,7 +7,8 @@ import type { BookRowTransfer } from './replay-book.ts';
 const ACCOUNTS_AT_ONCE = 1_000;
 
 /**
- * Creates the accounts that the rows need. Accounts that exist already as they should be are kept.
+ * Creates the accounts that `rows` need, and returns their number. Accounts that already exist with
+ * the same fields are accepted.
  */
 export async function openAccounts(
   client: EvenkeelClient,
@@ -26,7 +27,7 @@ export async function openAccounts(
 }
 
 /**
- * Books rows through several clients, one for each zone. All rows of a customer go through the same
+ * Returns a function that books a row through one of `clients`. All rows of a customer use the same
  * client.
  */
 export function bookThrough(clients: readonly EvenkeelClient[]): BookRowTransfer {

@@ -78,7 +78,7 @@ describe('a pacer', () => {
     expect((await paced.next()).done).toBe(true);
   });
 
-  test('sleeps between turns rather than for each row', async () => {
+  test('sleeps between batches rather than for each row', async () => {
     const clock = new FakeClock();
     await releases(10_000, 2_000, clock);
     expect(clock.sleeps).toBeLessThanOrEqual(1_001);
@@ -96,7 +96,7 @@ describe('a pacer', () => {
     expect(clock.ms).toBe(101_000);
   });
 
-  test("at 'max' has all rows due at once, without a look at the clock", async () => {
+  test("at 'max' has all rows due at once, without reading the clock", async () => {
     const clock = new FakeClock();
     const paced = pace(1_000, 'max', clock);
     expect(await paced.next()).toEqual({ value: 1_000, done: false });

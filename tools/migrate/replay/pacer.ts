@@ -1,19 +1,20 @@
 import { misuseOnError } from '../../terminal/exit.ts';
 
-/** A monotonic clock and a timer. Tests give others, so that they take no time. */
+/** A monotonic clock with a timer, which tests replace by a fake. */
 export interface Clock {
   nowMs(): number;
   sleep(ms: number): Promise<void>;
 }
 
+/** Rows per second, or 'max' for no pacing. */
 export type Rate = number | 'max';
 
 /**
- * The pacer wakes at most this often. At 2,000/s it then releases ten rows at a time, which the
- * client sends as one request.
+ * Minimum interval between the pacer's wake-ups. At 2,000 rows/s it releases 10 rows at a time,
+ * which the client sends as one request.
  */
 const TICK_MS = 5;
-/** A timer can't wait longer than some limit, so slow rates sleep in steps of this length. */
+/** Longest single sleep. Timers have an upper limit, so slow rates sleep in steps. */
 const SLEEP_MS_MAX = 1_000;
 const RATE_MAX = 1_000_000;
 
@@ -33,11 +34,11 @@ export function parseRateFlag(text: string): Rate {
 }
 
 /**
- * Yields how many rows are due now, until all `rows` were.
+ * Open-loop pacing: repeatedly yields the number of rows that have become due, until all `rows`
+ * have.
  *
- * Row i is due i / rate seconds after the start, whatever became of the rows before it. A ledger
- * that has stalled therefore finds the load that it missed waiting, as with real customers. With
- * 'max' all rows are due at once.
+ * Row i is due i / rate seconds after the start, regardless of earlier rows' responses. So load
+ * queues up behind a stalled ledger, as with real customers. With 'max' all rows are due at once.
  */
 export async function* pace(rows: number, rate: Rate, clock: Clock): AsyncGenerator<number, void> {
   if (rate === 'max') {
@@ -54,7 +55,7 @@ export async function* pace(rows: number, rate: Rate, clock: Clock): AsyncGenera
       released = due;
       yield count;
     } else {
-      // A timer may fire early, so the clock is read again after it.
+      // A timer may fire early, so the loop reads the clock again.
       const untilDueMs = (released * 1_000) / rate - elapsedMs;
       await clock.sleep(Math.min(Math.max(untilDueMs, TICK_MS), SLEEP_MS_MAX));
     }

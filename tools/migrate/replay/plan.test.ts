@@ -33,7 +33,7 @@ describe('ids', () => {
     expect(() => customerAccountId(1.5)).toThrow('not a customer');
   });
 
-  test("the bank's own accounts have no party and keep their ids for ever", () => {
+  test("the bank's internal accounts have no party, and their ids never change", () => {
     expect(bankAccountId('cash').toString(16)).toBe('42414e4b03f20000');
     expect(bankAccountId('partnerBank').toString(16)).toBe('42414e4b03fc0000');
     expect(bankAccountId('partnerBank', 'AB').toString(16)).toBe('42414e4b03fc4142');
@@ -42,7 +42,7 @@ describe('ids', () => {
     expect(bankAccountId('interestExpense').toString(16)).toBe('42414e4b13920000');
   });
 
-  test('a bank code that is none, or on an account without one, is refused', () => {
+  test('an invalid bank code, or one on an account that has none, is refused', () => {
     expect(() => bankAccountId('partnerBank', 'ab')).toThrow('two capital letters');
     expect(() => bankAccountId('cash', 'AB')).toThrow('belongs to no partner bank');
   });
@@ -94,7 +94,7 @@ describe('the plan of a book', () => {
     });
   });
 
-  test('a transfer has the same id in whatever line and file the row stands', () => {
+  test('a transfer has the same id whatever line and file its row is in', () => {
     expect(planTransfer(row({ line: 7 })).id).toBe(planTransfer(row({ line: 70_000 })).id);
   });
 

@@ -10,8 +10,8 @@ import {
 } from './accounts.ts';
 
 /**
- * The code of a transfer by the row's operation. A row without one is a booking of the bank itself,
- * such as interest.
+ * The transfer code for each operation of a transaction file. A row without an operation is the
+ * bank's own booking, such as interest.
  */
 export const TransferCode: Readonly<Record<Operation, number>> = {
   'cash-deposit': 1,
@@ -22,7 +22,10 @@ export const TransferCode: Readonly<Record<Operation, number>> = {
   '': 6,
 };
 
-/** The transfer that books one row. Ids are u128, and the amount is in minor units. */
+/**
+ * The transfer that books one row of a transaction file. Ids are u128, and the amount is in minor
+ * units.
+ */
 export interface PlannedTransfer {
   readonly id: bigint;
   readonly debitAccountId: bigint;
@@ -30,9 +33,9 @@ export interface PlannedTransfer {
   readonly amount: bigint;
   readonly ledger: number;
   readonly code: number;
-  /** The transaction_id of the book. */
+  /** The row's transaction_id. */
   readonly userData64: bigint;
-  /** The date of the book as the number YYYYMMDD. */
+  /** The row's date as the number YYYYMMDD. */
   readonly userData32: number;
 }
 
@@ -42,7 +45,8 @@ interface BankAccount {
 }
 
 /**
- * Gives the bank's own account on the other side of a row. The purpose counts before the operation.
+ * Returns the bank's internal account on the other side of a row. The row's purpose takes
+ * precedence over its operation.
  */
 function bankAccountOf(row: BookRow): BankAccount {
   if (row.purpose === 'interest-credited') return { kind: 'interestExpense', partnerBank: '' };
@@ -61,17 +65,17 @@ function bankAccountOf(row: BookRow): BankAccount {
 }
 
 /**
- * Gives the id of a booking, which depends on the transaction_id alone. A transaction is therefore
- * booked once, whatever file or line it is in.
+ * Returns the transfer id for a transaction_id. It depends on nothing else, so a transaction is
+ * booked only once, whatever file or line it is in.
  *
- * The number of the ledger in the upper bits keeps these ids apart from others. It also keeps them
- * below those of `id()`, which are found fastest while they are the highest.
+ * The ledger number in the upper bits keeps these ids apart from others. It also keeps them below
+ * the time-based ids of `id()`, whose duplicate check is fastest while they are the highest.
  */
 export function bookingId(transactionId: number): bigint {
   return u128(BigInt(BOOK_LEDGER) << 32n, BigInt(transactionId));
 }
 
-/** Gives every account that the rows touch once, in the order of first use. */
+/** Returns each account that `rows` touch, once, in order of first use. */
 export function planAccounts(rows: Iterable<BookRow>): PlannedAccount[] {
   const accounts: PlannedAccount[] = [];
   const seen = new Set<number | string>();
@@ -84,7 +88,7 @@ export function planAccounts(rows: Iterable<BookRow>): PlannedAccount[] {
     }
     if (!seen.has(row.accountId)) {
       seen.add(row.accountId);
-      // A bank's customers may go below zero, so their accounts get no limit.
+      // Customers may be overdrawn, so their accounts get no balance limit.
       const id = customerAccountId(row.accountId);
       accounts.push(account(id, AccountCode.customer, 0));
     }

@@ -25,7 +25,7 @@ const customer = { creditsPosted: 5n, debitsPosted: 2n };
 const booked = Promise.resolve({ status: 'created', customer });
 
 describe('replaying a book', () => {
-  test('gives the balance after each row', async () => {
+  test('returns the balance after each row', async () => {
     const result = await run(() => booked);
     expect(result).toMatchObject({ unanswered: 0, failure: null });
     expect(result.balances).toEqual(rows.map(() => 3n));

@@ -6,13 +6,13 @@ import { type Clock, pace, type Rate } from './pacer.ts';
 import { type PlannedTransfer, planTransfer } from './plan.ts';
 import type { AnswerLog } from './window.ts';
 
-/** The ledger's answer to a row, with the customer's balances after it. */
+/** The ledger's result for one row, with the customer's balances after it. */
 export interface Booked {
   readonly status: string;
   readonly customer: { readonly creditsPosted: bigint; readonly debitsPosted: bigint } | undefined;
 }
 
-/** Books the transfer of one row. Resolves only with a final answer. */
+/** Books the transfer for one row. Resolves only with a final result. */
 export type BookRowTransfer = (transfer: PlannedTransfer, row: BookRow) => Promise<Booked>;
 
 export interface ReplayOptions {
@@ -21,38 +21,37 @@ export interface ReplayOptions {
   readonly clock: Clock;
   readonly log: AnswerLog;
   readonly book: BookRowTransfer;
-  /**
-   * Ends the run when it is aborted. Nothing more is sent then, but the answers to sent rows are
-   * awaited.
-   */
+  /** Stops the replay. Nothing more is sent, but the responses to rows in flight are awaited. */
   readonly signal: AbortSignal;
-  /** Called after each answer with the number of answers so far. */
+  /** Called after each booked row with the number booked so far. */
   onAnswered?(answered: number): void;
 }
 
 export interface ReplayResult {
   /**
-   * The customer's balance that the ledger returned with each row, or undefined if no answer says
-   * that the row is booked.
+   * For each row, the customer's balance that the ledger returned, or undefined if the row is not
+   * known to be booked.
    */
   readonly balances: readonly (bigint | undefined)[];
-  /** The ids of transfers that the ledger has confirmed. */
+  /** Ids of the transfers that the ledger acknowledged. */
   readonly acknowledged: readonly bigint[];
-  /** Counts the rows that were sent and got no answer, so that they may be booked. */
+  /** Number of rows that were sent but got no response, and so may or may not be booked. */
   readonly unanswered: number;
-  /** The reason why not all rows are booked, or null if they are. */
+  /** The error that kept some rows from being booked, or null if all are. */
   readonly failure: unknown;
 }
 
-/** With these codes the request was never sent, or was refused as a whole. */
+/**
+ * Client error codes which mean that the request had no effect: it was never sent, or was refused
+ * as a whole.
+ */
 const NOT_DONE = ['disk_full', 'unavailable', 'invalid_argument', 'failed_precondition'];
 
 /**
- * Books rows in their order. They are due at the given rate, whatever becomes of the rows before
- * them.
+ * Books `rows` in order at the given rate, as an open-loop load.
  *
- * A customer has at most one unanswered row, so that the balance in each answer belongs to its row.
- * The first row that can't be booked ends the run.
+ * Each customer has at most one row in flight, so that the balance in each response belongs to that
+ * row. The first row that can't be booked ends the replay.
  */
 export async function replayBook(options: ReplayOptions): Promise<ReplayResult> {
   const { rows, log, clock, signal } = options;
@@ -91,7 +90,7 @@ export async function replayBook(options: ReplayOptions): Promise<ReplayResult> 
     options.onAnswered?.(acknowledged.length);
   };
 
-  /** Books the row, and then the rows of the same customer that have become due meanwhile. */
+  /** Books one customer's queued rows in order, including those that become due meanwhile. */
   const bookQueue = async (queue: number[]): Promise<void> => {
     try {
       while (queue.length > 0 && !isOver()) {

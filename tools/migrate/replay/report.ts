@@ -3,7 +3,10 @@ import type { BookRun } from './run-book.ts';
 
 const NAMED_MAX = 10;
 
-/** Programs rely on this order, so new fields must come last. */
+/**
+ * Formats a replay's result for `--json`. Programs rely on the field order, so new fields must come
+ * last.
+ */
 export function reportJson(run: BookRun): string {
   return JSON.stringify({
     rows: run.rows,
@@ -17,7 +20,7 @@ export function reportJson(run: BookRun): string {
   });
 }
 
-/** Writes the verdict for people. */
+/** Formats a replay's result for people. */
 export function reportText(run: BookRun): string {
   const { rows, booked, existed, unanswered, balancesExact, balanceOffMax, wrong } = run;
   const all = booked === rows ? '' : ` of ${rows}`;

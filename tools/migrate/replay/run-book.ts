@@ -10,11 +10,11 @@ import { replayBook } from './replay-book.ts';
 import { judge, type Verdict } from './verdict.ts';
 import { AnswerLog } from './window.ts';
 
-/** This many changed rows are named one by one, and the others are only counted. */
+/** Maximum number of changed rows that an error lists. The rest are only counted. */
 const NAMED_MAX = 20;
 
 export interface RunOptions {
-  /** There is one client for each zone. */
+  /** Clients among which the customers are distributed. */
   readonly clients: readonly EvenkeelClient[];
   readonly rows: readonly BookRow[];
   readonly rate: Rate;
@@ -23,19 +23,19 @@ export interface RunOptions {
 
 export interface BookRun extends Verdict {
   readonly rows: number;
-  /** Counts the rows that were sent and got no answer, so that they may be booked. */
+  /** Number of rows that were sent but got no response, and so may or may not be booked. */
   readonly unanswered: number;
-  /** The ledger has these transactions more than once. */
+  /** The transaction_ids that are booked more than once. */
   readonly twice: readonly number[];
   readonly perSecond: number;
-  /** The reason why not all rows are booked, or null if they are. */
+  /** The error that kept some rows from being booked, or null if all are. */
   readonly failure: unknown;
   readonly ok: boolean;
 }
 
 /**
- * Books the rows of a book that are not booked yet. Never rejects: if the run ends early, the
- * result says how far the book is.
+ * Books the rows of a transaction file (book) that are not booked yet, and checks the balances.
+ * Never rejects: if the run ends early, the result says how far it got.
  */
 export async function runBook({ clients, rows, rate, signal }: RunOptions): Promise<BookRun> {
   const progress = new Progress();

@@ -63,7 +63,7 @@ describe('the verdict on a book', () => {
     expect(verdict).toMatchObject({ balancesExact: 1, existed: 0, wrong: null, gaps: 0 });
   });
 
-  test('takes rows that were there before into account once, wherever they stand', () => {
+  test('counts previously booked rows once, wherever they are in the file', () => {
     const rows = book(deposit, withdrawal, second);
     const overlap = judge(rows, held(rows.slice(0, 2), 800n), new Map([[3, 850n]]));
     expect(overlap).toMatchObject({ booked: 3, existed: 2, balancesExact: 3, wrong: null });
@@ -93,13 +93,13 @@ describe('the verdict on a book', () => {
     expect(wrong).toEqual({ row: rows[1], balance: 700n, expected: 800n });
   });
 
-  test('of a run that ended early tells what is booked, and judges nothing behind a missing row', () => {
+  test('of a run that ended early reports what is booked, and checks nothing after a missing row', () => {
     const rows = book(deposit, withdrawal, second);
     const verdict = judge(rows, held(rows.slice(2), 50n), new Map([[1, 1_050n]]));
     expect(verdict).toMatchObject({ booked: 2, existed: 1, balancesExact: 1, wrong: null });
   });
 
-  test('does not count a row as there that says something else now', () => {
+  test('does not count a row as booked if its values have changed', () => {
     const rows = book(deposit, withdrawal.replace('200,800', '300,700'));
     const verdict = judge(rows, held(book(deposit, withdrawal), 800n, rows), new Map());
     expect(verdict).toMatchObject({ booked: 1, existed: 1, balancesExact: 1, wrong: null });
@@ -121,7 +121,7 @@ describe('a row that is booked', () => {
     ['credit,transfer-in', 'debit,transfer-in', ['side was credit, is debit']],
     [',AB,', ',CD,', ['operation, purpose or partner_bank differs']],
     ['transfer-in', 'transfer-out', ['operation, purpose or partner_bank differs']],
-  ])('with %s for %s is told to be another', (was, is, changes) => {
+  ])('with %s for %s is reported as changed', (was, is, changes) => {
     const [changed] = book(second.replace(was, is));
     expect(changesOf(changed!, transferOf(row!))).toEqual(changes);
   });

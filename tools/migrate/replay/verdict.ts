@@ -3,17 +3,20 @@ import { changeOf, compareBalances, expectedBalances } from './balances.ts';
 import type { Before } from './before.ts';
 import { customerOf } from './booked-row.ts';
 
-/** The state of a book in the ledger after a run. Amounts are in minor units. */
+/**
+ * The result of checking a replayed transaction file against the ledger. Amounts are in minor
+ * units.
+ */
 export interface Verdict {
-  /** Counts the booked rows, including those from before the run. */
+  /** Number of booked rows, including those that were booked before this run. */
   readonly booked: number;
   readonly existed: number;
-  /** Counts the booked rows after which the balance equals the recorded one. */
+  /** Number of booked rows after which the balance equals the one recorded in the file. */
   readonly balancesExact: number;
   readonly balanceOffMax: bigint;
   /**
-   * The first row after which the ledger's balance doesn't follow from the one before it, or null
-   * if there is none.
+   * The first row after which the ledger's balance differs from the running sum of the rows, or
+   * null if there is none.
    */
   readonly wrong: {
     readonly row: BookRow;
@@ -21,18 +24,19 @@ export interface Verdict {
     readonly expected: bigint;
   } | null;
   /**
-   * Counts the customers whose recorded balances don't continue from what they had in the ledger.
+   * Number of customers whose opening balance, as implied by the file, differs from their ledger
+   * balance before the file.
    */
   readonly gaps: number;
 }
 
 /**
- * Compares the balance after each booked row with the bank's record, and with plain addition. Both
- * begin with the customer's balance before the file, and take the rows in their order, including
- * those from before the run.
+ * Compares the ledger's balance after each booked row with the balance recorded in the file, and
+ * with the running sum of the rows. The sums start at each customer's balance before the file, and
+ * include rows booked by earlier runs.
  *
- * @param returned maps the transaction_id of each row that this run has booked to the balance that
- * the ledger returned
+ * @param returned the balance that the ledger returned for each row that this run booked, by
+ * transaction_id
  */
 export function judge(
   rows: readonly BookRow[],
@@ -40,8 +44,8 @@ export function judge(
   returned: ReadonlyMap<number, bigint>,
 ): Verdict {
   /**
-   * Rows from before the run have changed these balances already, though some of them are further
-   * down in the file.
+   * Per customer, the sum of the rows that earlier runs booked and that the loop below has not
+   * reached yet. The ledger's balances already include them.
    */
   const ahead = new Map<number, bigint>();
   for (const { transfer } of before.booked.values()) {
@@ -54,9 +58,7 @@ export function judge(
   }
 
   const inLedger = new Map(before.balances);
-  /**
-   * These customers have a row that isn't booked, so nothing can be said about their later rows.
-   */
+  /** Customers with an unbooked row, whose later rows can't be checked. */
   const ended = new Set<number>();
   const judged: BookRow[] = [];
   const balances: bigint[] = [];

@@ -10,7 +10,7 @@ function steady(log: AnswerLog, fromMs: number, toMs: number, everyMs: number): 
 }
 
 describe('rates before, during and after an interval', () => {
-  test('are of answers, each counted once', () => {
+  test('count each response once', () => {
     const log = new AnswerLog();
     steady(log, 0, 10_000, 10);
     steady(log, 10_000, 20_000, 100);
@@ -96,7 +96,7 @@ describe('the longest gap', () => {
   });
 });
 
-describe('what cannot have happened is refused', () => {
+describe('impossible input is refused', () => {
   test('more answers than rows sent', () => {
     const log = new AnswerLog();
     log.sent(0, 1);

@@ -1,4 +1,7 @@
-/** A rate over a shorter time would say more about a single pause than about the service. */
+/**
+ * Shortest window for which a rate is reported. A shorter one would reflect a single pause rather
+ * than the throughput.
+ */
 export const WINDOW_MS_MIN = 5_000;
 
 export interface Interval {
@@ -8,23 +11,27 @@ export interface Interval {
 
 export interface WindowRate extends Interval {
   readonly answered: number;
-  /** The rate is undefined if the window is shorter than `WINDOW_MS_MIN`. */
+  /** Responses per second. Undefined if the window is shorter than `WINDOW_MS_MIN`. */
   readonly perSecond: number | undefined;
 }
 
 /**
- * Every answer is in exactly one of the three windows. An answer at a border is in the later one.
+ * Throughput before, during and after an interval such as an outage. Each response is in exactly
+ * one window, and one on a boundary is in the later window.
  */
 export interface AnswerSummary {
-  /** The window from the first row that was sent to the interval. */
+  /** The window from the first row sent to the start of the interval. */
   readonly before: WindowRate;
-  /** The interval. If it is shorter than `WINDOW_MS_MIN`, its end is moved. */
+  /** The interval itself, extended to `WINDOW_MS_MIN` if it is shorter. */
   readonly during: WindowRate;
-  /** The window from the end of the interval to the end of the run. */
+  /** The window from the end of `during` to the end of the run. */
   readonly after: WindowRate;
 }
 
-/** Counts rows as they are sent and answered. The readings of its clock must never go down. */
+/**
+ * Records when rows are sent and answered, to compute throughput and the longest stall. The times
+ * passed in must never decrease.
+ */
 export class AnswerLog {
   readonly #answerMs: number[] = [];
   readonly #answerCounts: number[] = [];
@@ -32,8 +39,8 @@ export class AnswerLog {
   #lastMs = Number.NEGATIVE_INFINITY;
   #outstanding = 0;
   /**
-   * While rows are outstanding, this is the time of the last answer, or of the row that ended an
-   * idle time.
+   * Start of the current wait for a response: the time of the last response, or of the send that
+   * ended an idle period.
    */
   #waitingSinceMs = 0;
   #longestGap: Interval = { fromMs: 0, toMs: 0 };
@@ -62,8 +69,8 @@ export class AnswerLog {
   }
 
   /**
-   * Gives the longest time in which no answer came though rows were outstanding. It lasts until
-   * `endMs` if the run ends in silence.
+   * Returns the longest interval without a response while rows were in flight. If rows are still in
+   * flight, the current wait counts until `endMs`.
    */
   longestGap(endMs: number): Interval {
     return this.#outstanding === 0 ? this.#longestGap : this.#gapUntil(endMs);
