@@ -5,20 +5,20 @@ import { MisuseError } from '../tools/terminal/exit.ts';
 import { exitWith } from './exit-with.ts';
 import { addHelpTexts, examplesText } from './help/help.ts';
 
-/** Adds one subcommand. */
+/** A function that adds one subcommand to the program. */
 export type Register = (program: Command) => void;
 
-/** These options name a folder, or a file that is written. */
+/** Matches the usage text of an option that names a folder or an output file. */
 const PATH_OPTION = /<(dir|folder)>|--(output|report|record) <file>/;
-/** These name folders of other machines, whose mounts are not those of this one. */
+/** Options that name folders on other machines, and so are exempt from the local path check. */
 const ELSEWHERE = ['--config-dir', '--data-dir'];
 
-/** Runs the one of `commands` that the command line of this process names. */
+/** Parses `process.argv`, runs the matching one of `commands`, and prints any error. */
 export async function runCommandLine(commands: readonly Register[]): Promise<void> {
-  // Errors in the command line come before its options are known.
+  // Read from `argv` directly, because a usage error is thrown before the options are parsed.
   const json = process.argv.includes('--json') || process.argv.includes('--jsonl');
   const program = programOf(commands);
-  // A reader such as `head` may close the pipe, which must not end a command half way.
+  // A reader such as `head` may close the pipe, which must not abort a command halfway.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
   });
@@ -32,13 +32,14 @@ export async function runCommandLine(commands: readonly Register[]): Promise<voi
 const EXAMPLES = ['demo', 'up', 'transfer --help'];
 const READ_ON = '\nThe tutorial is docs/start.md, and docs/README.md lists the whole manual.';
 
+/** Builds the commander program `evenkeel` from `commands`, and attaches their help texts. */
 export function programOf(commands: readonly Register[]): Command {
   const program = new Command('evenkeel')
     .description('A distributed core-banking ledger that keeps booking when a zone is lost.')
     .version(VERSION)
     // Options after a subcommand belong to it, such as in `bench machine --accounts 5`.
     .enablePositionalOptions()
-    // Commander throws its errors too, and `exitWith` prints them like all others.
+    // Commander stays silent and throws, so that `exitWith` prints all errors in one format.
     .configureOutput({ outputError: () => {} })
     .configureHelp({
       optionDescription,
@@ -56,21 +57,24 @@ export function programOf(commands: readonly Register[]): Command {
     .helpCommand('help [command]', 'show the help of a command');
 }
 
-/** Gives the subcommands that parsing has reached, such as `account` and `create`. */
+/** Returns the names of the subcommands parsed so far, such as `['account', 'create']`. */
 function pathOf(command: Command): string[] {
   const below = command.commands.find((one) => one.name() === command.args[0]);
   return below === undefined ? [] : [below.name(), ...pathOf(below)];
 }
 
 function optionDescription(this: Help, option: Option): string {
-  // An empty list, or a switch that is off, is no default worth stating.
+  // Don't show an empty list or `false` as a default.
   const text = Help.prototype.optionDescription
     .call(this, option)
     .replace(/ \(default: (?:\[\]|false)\)$/, '');
   return option.mandatory ? `(required) ${text}` : text;
 }
 
-/** Refuses an address where a command takes a folder, for it would make a folder of that name. */
+/**
+ * Throws `MisuseError` if a remote address such as `s3://bucket/x` is given for a local path. The
+ * command would otherwise create a local folder with that name.
+ */
 function checkLocalPaths(command: Command): void {
   const check = (what: string, value: unknown) => {
     const why = typeof value === 'string' ? whyNotLocal(value) : null;

@@ -3,8 +3,9 @@ import type { Register } from './command-line.ts';
 type Load = (args: readonly string[]) => Promise<{ register: Register }>;
 
 /**
- * The commands under their headings, in the order of `evenkeel --help`. Loading all of them takes
- * seconds, so each is loaded only when it is named. Their help texts are in help/.
+ * Lazy loaders of the top-level commands, grouped by heading in the order of `evenkeel --help`.
+ * Loading all commands takes seconds, so only the one that is run gets loaded. Their help texts are
+ * in help/.
  */
 export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Load>>>> = {
   'Start here:': {
@@ -26,7 +27,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loa
   },
   'Deposits and lending:': {
     bank: () => import('./bank/bank.ts'),
-    // The plans need no cluster, and start sooner without the client.
+    // `loan plan` and `deposit plan` need no cluster, and start faster without loading the client.
     loan: ([, second]) =>
       second === 'plan' ? import('./bank/loan-plan.ts') : import('./bank/loan.ts'),
     deposit: ([, second]) =>

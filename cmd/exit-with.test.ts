@@ -46,7 +46,7 @@ it.each([
   ],
   [new FailedError('line 1\nline 2'), { code: 'failed', message: 'line 1\nline 2' }],
   [new TypeError('a bug'), { code: 'internal_error', message: expect.stringContaining('at ') }],
-])('an error is one line of JSON with a code that stays: %s', (error, expected) => {
+])('an error is one line of JSON with a stable code: %s', (error, expected) => {
   const text = errorJson(error);
   expect(text).not.toContain('\n');
   expect(JSON.parse(text)).toEqual({ error: expected });
@@ -111,7 +111,7 @@ it.each([
 it.each([
   ['access', 'Another administrator must'],
   ['member', 'Another operator or an administrator must'],
-])('a request of %s that waits is printed as no error, and is not done either', (command, who) => {
+])('a request of %s that awaits approval is no error, but exits non-zero', (command, who) => {
   const waits = new ClientError('failed_precondition', 'approval_needed: request 12 waits a day');
   const [log, error] = (['log', 'error'] as const).map((name) =>
     vi.spyOn(console, name).mockImplementation(() => {}),
@@ -132,7 +132,7 @@ it.each([
   });
 });
 
-it("gives the code of an export that a server refuses as 'archived'", () => {
+it("reports the code of an export that a server refuses as 'archived'", () => {
   const refused = new FailedError('archived: it is old', { cause: new Error('status 9') });
   expect(errorText(refused)).toBe('evenkeel: archived: it is old');
 });

@@ -12,17 +12,17 @@ import {
 } from '../tools/terminal/exit.ts';
 
 /**
- * Ends the command on an error, with text that a person can act on or with a line of JSON. `path`
- * has the words after `evenkeel` that name the command.
+ * Prints an error, as text with a hint or as one line of JSON, and sets `process.exitCode`. It does
+ * not end the process. `path` names the command, such as `['account', 'create']`.
  */
 export function exitWith(error: unknown, json = false, path: readonly string[] = []): void {
-  // Commander's errors for help and version mean success.
+  // Commander also throws after `--help` and `--version`, with exit code 0.
   if (error instanceof CommanderError && error.exitCode === 0) {
     process.exitCode = 0;
     return;
   }
-  // A request that waits does not exit with 0 either: a script would go on as if the change were
-  // made, and for example stop a server that is still a member.
+  // A request that awaits a second person's approval exits non-zero too. Otherwise a script would
+  // continue as if the change were made, and for example stop a server that is still a member.
   process.exitCode = exitCodeOf(error);
   const request = waitingRequestOf(error);
   const isHelpShown = error instanceof CommanderError && error.code === 'commander.help';
@@ -31,7 +31,7 @@ export function exitWith(error: unknown, json = false, path: readonly string[] =
   else if (!isHelpShown) console.error(errorText(error, path));
 }
 
-/** Describes an error to people: its code and cause, and below them what to do. */
+/** Formats an error for people: `evenkeel: CODE: CAUSE`, followed by indented hint lines. */
 export function errorText(error: unknown, path: readonly string[] = []): string {
   const code = codeOf(error);
   const hint = factsOf(error).hint ?? usualHint(error, code, path);
@@ -39,17 +39,23 @@ export function errorText(error: unknown, path: readonly string[] = []): string 
   return [first, ...(hint?.split('\n') ?? [])].join('\n  ');
 }
 
-/** The client quotes some refusals after the server's address, with the server's own codes. */
+/**
+ * Matches a server's error codes where the client quotes them in a message, as in `host:7401:
+ * some_code: text`.
+ */
 const QUOTED_CODES =
   /(?<=:\d+: )(?:(?:[a-z]+(?:_[a-z]+)+|unauthenticated|unavailable|overloaded): )+/g;
-/** Each of these codes of the client stands for several of a server's. */
+/** Client error codes that each cover several more specific server codes. */
 const GENERAL_CODES = ['permission_denied', 'unauthenticated', 'unavailable'];
 
-/** People get the server's code, which the manual explains. JSON keeps the client's, as released. */
+/**
+ * Returns the server's specific error code if the message quotes one, or else the client's general
+ * `code`. Only text output uses it: JSON keeps the client's code, on which scripts rely.
+ */
 function specificCodeOf(error: unknown, code: string): string {
   if (!GENERAL_CODES.includes(code)) return code;
   const quoted = textOf(error).match(QUOTED_CODES)?.[0].split(': ')[0];
-  // The client knows better than one server whether a request may have taken effect.
+  // Only the client, which saw all attempts, can decide whether the outcome is unknown.
   return quoted === undefined || quoted === 'outcome_unknown' ? code : quoted;
 }
 
@@ -60,7 +66,7 @@ function usualHint(error: unknown, code: string, path: readonly string[]): strin
   return HINTS[code] ?? (isStatus ? 'docs/reference/api.md explains each status' : undefined);
 }
 
-/** What to do about errors whose messages don't say it. */
+/** Advice by error code, for errors that carry no hint of their own. */
 const HINTS: Readonly<Record<string, string>> = {
   account_not_found: "'evenkeel query accounts' lists the accounts",
   transfer_not_found: "'evenkeel query transfers' lists the transfers",
@@ -76,7 +82,9 @@ const HINTS: Readonly<Record<string, string>> = {
   ENOSPC: 'free some disk space, then try again',
 };
 
-/** Takes out the codes that the client, servers, commander and Node have put into a message. */
+/**
+ * Returns an error's message without the codes that the client, servers, commander and Node embed.
+ */
 function causeOf(error: unknown, code: string): string {
   const wrapped = error instanceof Error && error.cause instanceof Error ? codeOf(error.cause) : '';
   const isCode = (word: string) => word === code || word === wrapped;
@@ -89,7 +97,10 @@ function causeOf(error: unknown, code: string): string {
   return parts.join(': ').replace(/\n(?=\S)/g, '\n  ');
 }
 
-/** Gives the number of the request if the "error" only says that a second person is needed. */
+/**
+ * Returns the request number if the error is `approval_needed`, which means that the change awaits
+ * a second person (four eyes). Otherwise undefined.
+ */
 function waitingRequestOf(error: unknown): number | undefined {
   if (codeOf(error) !== 'approval_needed') return undefined;
   const number = /request (\d+)/.exec(textOf(error))?.[1];
@@ -106,12 +117,12 @@ ${who} must run this within a day:
 'evenkeel access reject ${request}' withdraws the request.`;
 }
 
-/** Describes an error to programs, on one line. */
+/** Formats an error for programs, as one line of JSON. */
 export function errorJson(error: unknown): string {
   const { hint, accountIds = [], transferId, pendingId } = factsOf(error);
   const described = {
     code: codeOf(error),
-    // The client begins its messages with their code, and commander with this word.
+    // Strip the client's `[code]` prefix and commander's `error:` prefix.
     message: textOf(error).replace(/^(\[\w+\]|error:) /, ''),
     hint,
     accountIds: accountIds.length === 0 ? undefined : accountIds.map(formatId),
@@ -129,7 +140,7 @@ function exitCodeOf(error: unknown): number {
 }
 
 function isMisuse(error: unknown): boolean {
-  // Known by its name, so that `--help` need not load the simulator's errors.
+  // Recognized by name, so that `--help` need not load the simulator's error classes.
   const isOfPlan = error instanceof Error && error.name === 'PlanError';
   return error instanceof MisuseError || error instanceof CommanderError || isOfPlan;
 }
@@ -138,7 +149,7 @@ function factsOf(error: unknown): ErrorFacts {
   return error instanceof FailedError ? error.facts : {};
 }
 
-/** Servers begin the text of a refusal with its reason, as in `member_exists: server 1 is...`. */
+/** Matches the error code at the start of a server's message: `member_exists: server 1 is...`. */
 const REASON = /^(?:\[\w+\] )?([a-z]+(?:_[a-z]+)+|unauthenticated|archived): /;
 
 function codeOf(error: unknown): string {
@@ -154,8 +165,7 @@ function codeOf(error: unknown): string {
 function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof BankError) return `[${error.code}] ${error.message}`;
-  // An error of our own says all that is needed. Any other is a bug, and its stack helps to find
-  // it.
+  // An expected error's message is enough. Any other error is a bug, so include its stack.
   const ours = 'code' in error || error instanceof MisuseError || error instanceof FailedError;
   return ours ? error.message : (error.stack ?? error.message);
 }

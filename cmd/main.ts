@@ -3,17 +3,17 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 
-// The functions of the ledger machine call many small ones. With more inlining than by default they
-// apply a tenth more transfers. The compiler reads these flags once code is hot.
+// The ledger's state machine calls many small functions. Raising V8's inlining limits lets it apply
+// 10 % more transfers. V8 reads these flags only once code is hot, so they can be set here.
 setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
 setFlagsFromString('--max-inlined-bytecode-size=800');
 
-// Compiling its own code takes half of a server's start, and a server that comes back should not
-// have to do that. The cache is the user's own: an installed package may be read-only, and whoever
-// writes to the cache decides what runs.
+// Compilation takes half of a server's start-up time, so cache the compiled code for restarts. The
+// cache is per user: an installed package may be read-only, and anyone who can write to the cache
+// controls what code runs.
 const folder = userCache();
 if (folder !== null) enableCompileCache(join(folder, 'evenkeel'));
-// A debugger is attached to this process, and not to a child.
+// A debugger attaches to this process, so don't move the work into a child.
 const isDebugged = /--inspect/.test([...process.execArgv, process.env.NODE_OPTIONS].join(' '));
 if (process.pid === 1 && !isDebugged) {
   const { runAsChild } = await import('./process-one.ts');
@@ -34,6 +34,6 @@ function userCache(): string | null {
   try {
     return process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
   } catch {
-    return null; // a user without a home
+    return null; // the user has no home folder
   }
 }

@@ -3,10 +3,11 @@ import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 
 /**
- * Runs this command again as a child, passes signals on to it, and exits as it does.
+ * Reruns this command as a child process, forwards SIGINT and SIGTERM, and exits with its status.
  *
- * Linux drops a signal to process 1 of a container unless a handler is set, and a handler runs only
- * between two turns of the event loop. In a child, signals work as they do anywhere else.
+ * For running as PID 1 in a container, where Linux drops signals that have no handler. A handler
+ * would not do, because it cannot run while the event loop is blocked. In a child, signals have
+ * their default effect.
  */
 export function runAsChild(): void {
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, () => child.kill(name));
@@ -15,7 +16,10 @@ export function runAsChild(): void {
   child.on('exit', (code, signal) => process.exit(code ?? 128 + constants.signals[signal!]));
 }
 
-/** Node keeps further descriptors from its children, but a file may be given as /dev/fd/3. */
+/**
+ * Returns the child's `stdio`: descriptors 0 to 2, plus each that an argument names, such as
+ * /dev/fd/3. Node would not pass those on by default.
+ */
 function stdioFor(args: readonly string[]): ('inherit' | 'ignore' | number)[] {
   const named = [...args.join(' ').matchAll(/\/(?:dev|proc\/self)\/fd\/(\d+)/g)]
     .filter(([path]) => existsSync(path))

@@ -93,7 +93,7 @@ it.each([
 });
 
 it.each(['nothing', 'status --nothing', 'account create 1', 'account show', 'transfer 1 2'])(
-  "the wrong usage 'evenkeel %s' is told under the command's name",
+  "the wrong usage 'evenkeel %s' is reported under the command's name",
   async (line) => {
     let said = '';
     const say = (text: unknown) => {
@@ -130,7 +130,7 @@ it.each([
   'init PATH',
   'up --data PATH',
   'drill swarm --keep PATH',
-])('%s takes a folder, and no address', async (line) => {
+])('%s takes a local folder, and refuses a remote address', async (line) => {
   await parseOnly(line.replace('PATH', './s3:/bucket/x'));
   for (const address of ['s3://bucket/x', 'ann@vault:/x'])
     await expect(parseOnly(line.replace('PATH', address))).rejects.toThrow(/looks like an address/);

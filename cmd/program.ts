@@ -7,14 +7,15 @@ export async function main(): Promise<void> {
   await runCommandLine(await commandsFor(process.argv.slice(2)));
 }
 
-/** Gives the program with all commands loaded. */
+/** Returns the commander program with every command loaded. */
 export async function createProgram(): Promise<Command> {
   return programOf(await commandsFor(['completion']));
 }
 
 /**
- * Loads the first command that the arguments name, as in `status` or `help status`. The others are
- * only listed, for help and suggestions. `completion` needs the options of all.
+ * Returns a registration function for each top-level command. Only the first command named in
+ * `args`, as in `status` or `help status`, is loaded; the rest are stubs for help and suggestions.
+ * `completion` loads all commands, because it needs their options.
  */
 export function commandsFor(args: readonly string[]): Promise<Register[]> {
   const all = Object.entries(COMMAND_GROUPS).flatMap(([heading, group]) =>

@@ -117,7 +117,7 @@ it('lets a second person decide under four eyes', async () => {
   expect(await as('guest', 'access reject 2')).toContain('request 2 is dropped');
 });
 
-it('gives one administrator neither the books nor the right to book under four eyes', async () => {
+it("under four eyes, one administrator alone can't grant the right to read or to book", async () => {
   for (const role of ['auditor', 'writer'])
     expect(await as('root', `access grant cert:root ${role}`)).toContain(failed('approval_needed'));
   expect(await as('root', 'backup @copy')).toContain(failed('permission_denied'));
@@ -134,7 +134,7 @@ it('gives one administrator neither the books nor the right to book under four e
   );
 });
 
-it('waits for an approved change as the command that asked would have', async () => {
+it('waits for an approved change as the requesting command would have', async () => {
   expect(await as('olga', 'survive zone')).toContain(failed('approval_needed'));
   expect(await as('guest', 'access approve 6')).toContain('all units have switched');
   await as(

@@ -44,7 +44,7 @@ async function list(client: EvenkeelClient, flags: ConnectionFlags & ListFlags):
 
 async function whoami(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
   const identity = await client.whoami();
-  // A server that is cut off answers this too.
+  // Unlike `ledgers()`, `topology()` also works on a partitioned server.
   const { ledgers } = await client.topology();
   report(flags, identity, identityText(identity, ledgers));
 }
@@ -52,7 +52,7 @@ async function whoami(client: EvenkeelClient, flags: ConnectionFlags): Promise<v
 async function enable(client: EvenkeelClient, flags: EnableFlags): Promise<void> {
   const { keepLocal = false, fourEyes = false } = flags;
   const { changed } = await client.enableRights({ keepLocal, fourEyes });
-  // Whoever has just put rights in force may have no role that reads them.
+  // Now that access control is on, the caller may have no role that can list grants.
   const all = fourEyes ? await client.grants().catch(() => null) : null;
   const text = `${inForceText(fourEyes)}${changed ? '' : ', as before'}`;
   report(flags, { changed, ok: true }, [text, ...(all === null ? [] : gapLines(all))].join('\n'));

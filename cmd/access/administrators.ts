@@ -1,10 +1,17 @@
 import { SUPERVISOR } from '../../tools/local/certificates.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 
-/** The files of others lie in the same folder. */
+/**
+ * Names that an administrator may not have, because their certificate files would collide with
+ * those of the CA, the servers or the local cluster's supervisor.
+ */
 const TAKEN = new RegExp(`^(ca|server-\\d+|${SUPERVISOR})$`, 'i');
 
-/** Takes one more `--administrator` of `up` or `init`: a common name that files are named after. */
+/**
+ * Parses a repeated `--administrator` of `up` or `init`, and returns `names` with it appended. The
+ * name becomes a certificate's common name and its file name. Throws `MisuseError` if it is invalid
+ * or taken.
+ */
 export function addAdministrator(text: string, names: readonly string[] = []): string[] {
   const name = text.replace(/^cert:/, '');
   if (!/^[\p{L}\p{N}][\p{L}\p{N}.@_-]{0,63}$/u.test(name)) {

@@ -9,10 +9,16 @@ import { followKeepers, movesLeft } from '../cluster/unit-moves.ts';
 import { watchCluster } from '../cluster/watch-cluster.ts';
 import { U32_MAX } from './grant-flags.ts';
 
-/** An approval may check a horizon or take a seal. */
+/**
+ * Default `--wait` of `access approve`. It is long because carrying out the request may involve
+ * checking an archive horizon or taking an epoch seal (balance snapshot).
+ */
 const WAIT_SECONDS = 60;
 
-/** Adds the commands of the second person under four eyes. */
+/**
+ * Adds `access approve` and `access reject`, with which a second person decides a pending request
+ * under the four-eyes rule.
+ */
 export function register(access: Command): void {
   withChange(
     access.command('approve <number>'),
@@ -37,7 +43,10 @@ function approve(given: string, flags: ChangeFlags): Promise<void> {
   });
 }
 
-/** Waits as the command that asked for the change would have, and gives a line about the end. */
+/**
+ * Waits for an approved cluster change to finish, as the command that requested it would have, and
+ * returns a line that describes the outcome.
+ */
 async function follow(
   client: EvenkeelClient,
   change: ApprovedChange,

@@ -18,6 +18,7 @@ export interface GrantFlags {
   readonly connections?: string;
 }
 
+/** Validates the name and role of a grant, and that `--ledger` and `--codes` apply to that role. */
 export function holderOf(name: string, roleText: string, flags: GrantFlags): NewGrant {
   const problem = nameProblem(name);
   if (problem !== null) throw new MisuseError(problem);

@@ -6,7 +6,10 @@ import { table } from '../../tools/terminal/show.ts';
 const NOT_IN_FORCE =
   "rights are not in force: every caller may do everything until 'evenkeel access enable'";
 
-/** Gives what `whoami` would tell that name. */
+/**
+ * Returns the identity and direct grants of `name`, in the form of a `whoami` response. An
+ * administrator named in the server's configuration gets an unlimited administrator grant.
+ */
 export function identityIn(all: Grants, name: string): Identity {
   const grants = all.grants.filter((grant) => grant.name === name);
   const isGranted = grants.some(({ role }) => role === 'administrator');
@@ -27,7 +30,10 @@ export function identityText(
   return inForce ? own : `${own}\n${NOT_IN_FORCE}`;
 }
 
-/** Only the provider knows who is in a group, so this names all that could add to a name's roles. */
+/**
+ * For a token name, returns a remark that lists all groups of its identity provider that have a
+ * role; otherwise ''. All are listed because only the provider knows who is in which group.
+ */
 export function groupsText(grants: readonly Grant[], name: string): string {
   const prefix = /^token[^:]*:/.exec(name)?.[0].replace('token', 'group');
   const held = grants.filter((one) => prefix !== undefined && one.name.startsWith(prefix));
@@ -50,7 +56,10 @@ export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
   ].join('\n');
 }
 
-/** Warns while four eyes hold back less than they will after an upgrade. */
+/**
+ * Returns a warning line if the four-eyes rule is on but does not yet cover all changes, because
+ * not all servers are known to support cluster version 19. Otherwise returns no lines.
+ */
 export function gapLines({ fourEyes, fourEyesStrict }: Grants): string[] {
   if (!fourEyes || fourEyesStrict === true) return [];
   return [

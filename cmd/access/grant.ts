@@ -60,7 +60,10 @@ function grant(name: string, role: string, flags: Flags): Promise<void> {
   });
 }
 
-/** The command has checked the role, so only an older server can fail to know it. */
+/**
+ * Rethrows an error, turning "role is not known" into `release_too_old`. The command has validated
+ * the role, so only an older server can reject it.
+ */
 function withOlderServer(error: unknown): never {
   if (!(error instanceof Error) || !/role: \d+ is not known/.test(error.message)) throw error;
   throw new FailedError('role: the server is too old for it; upgrade all servers first', {
@@ -69,13 +72,16 @@ function withOlderServer(error: unknown): never {
   });
 }
 
-/** After a slip in the name the real holder keeps the role, so that must not look like success. */
+/**
+ * Runs `access revoke`. Fails with `grant_not_found` if there was no such grant, because after a
+ * typo in the name the real holder keeps the role, and that must not look like success.
+ */
 function revoke(name: string, role: string, flags: Flags): Promise<void> {
   const holder = holderOf(name, role, flags);
   return withClient(flags, async (client) => {
     const known = await client.ledgers();
     const ledgers = ledgersOf(flags, known);
-    // The answer alone can't tell: a try whose answer was lost may have taken the grant.
+    // Check first: `changed` is also false on a retry whose first attempt revoked the grant.
     const { grants } = await client.grants();
     const had = grants.some(
       (one) => one.name === name && one.role === role && (ledgers?.includes(one.ledger) ?? true),
@@ -100,7 +106,7 @@ async function reportRights(
   ledgers: readonly Ledger[],
   flags: Flags,
 ): Promise<void> {
-  // Administrators who have just given up the role may read only their own grants.
+  // Administrators who have just revoked their own role may read only their own grants.
   const own = await client.whoami();
   const all = own.name === name ? null : await client.grants();
   const identity = all === null ? own : identityIn(all, name);
@@ -108,7 +114,10 @@ async function reportRights(
   report(flags, { ...identity, changed, ok: true }, text);
 }
 
-/** Describes each role, with the calls that the servers' own table allows it. */
+/**
+ * Returns the help text that lists each role with its purpose and the API calls that it allows,
+ * taken from the servers' authorization table.
+ */
 function rolesText(): string {
   const lines = ROLES.flatMap((role) => {
     const calls = callsOf(role).map((call) => call.split('/')[1]);

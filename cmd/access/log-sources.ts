@@ -12,7 +12,10 @@ export interface SourceFlags extends ServersFlags {
   readonly data?: readonly string[];
 }
 
-/** Gives `use` the access logs of the data folders, or else those of all servers of the cluster. */
+/**
+ * Calls `use` with one access log source per server: read from the `--data` folders if given, or
+ * else from all servers of the running cluster.
+ */
 export async function withSources(
   flags: SourceFlags,
   use: (sources: readonly Source[]) => Promise<void>,
@@ -46,7 +49,10 @@ function folderSources(folders: readonly string[]): Source[] {
   return [...sources.values()];
 }
 
-/** A server counts if any answer names it, so that none is left out by keeping silent. */
+/**
+ * Returns the id and address of every server that any topology response lists, sorted by id, so
+ * that a server cannot escape an audit by not responding. Throws `unavailable` if none responded.
+ */
 export function membersOf(answers: readonly Answer[]): [server: number, address: string][] {
   const named = topologiesOf(answers).flatMap(({ servers }) => servers);
   const members = new Map(named.map(({ id, address }) => [id, address]));

@@ -20,7 +20,10 @@ export async function* recordRows(records: AsyncIterable<ServerRecord>): AsyncGe
     yield [time, `${server}`, ...[who, from, call, outcome].map(cell), `${count}`, visible(detail)];
 }
 
-/** Quotes keep a name with spaces from passing for several columns. */
+/**
+ * Formats a table cell: `-` if empty, and quoted if it contains whitespace, quotes or backslashes,
+ * so that a hostile name cannot pose as several columns.
+ */
 function cell(text: string): string {
   if (text === '') return '-';
   return visible(/[\s"\\]/.test(text) ? JSON.stringify(text) : text);

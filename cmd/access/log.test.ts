@@ -76,7 +76,7 @@ it.each([
   expect(lines.join('')).toMatch(/^[ -~]+$/);
 });
 
-it('tells programs by `ok` whether the logs hold', async () => {
+it('reports in `ok` whether the logs are intact', async () => {
   const folders = await twoFolders();
   const verified = async () => JSON.parse((await run(...folders, '--verify', '--json'))[0]!);
   expect(await verified()).toMatchObject({ sound: true, ok: true });

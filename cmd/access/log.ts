@@ -21,7 +21,9 @@ interface Flags extends SourceFlags {
   readonly verify?: true;
 }
 
-/** Nothing was found, but not every log could be read. */
+/**
+ * Exit code of `access log --verify` when no tampering was found, but some logs were unreadable.
+ */
 const EXIT_UNREAD = 3;
 
 export function register(access: Command): void {

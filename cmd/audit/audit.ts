@@ -7,7 +7,6 @@ import { register as rotateKeys } from './rotate-keys.ts';
 import { register as verify } from './verify.ts';
 import { register as witness } from './witness/witness.ts';
 
-/** Adds `audit` and its subcommands. */
 export function register(program: Command): void {
   const audit = program.command('audit');
   exports(audit);

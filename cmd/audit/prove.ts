@@ -26,7 +26,10 @@ interface TransferFlags extends PeriodFlags, IdentityFlags {
   readonly backup?: string;
 }
 
-/** Adds `audit prove`, which makes a small bundle for one claim. */
+/**
+ * Adds `audit prove`, whose subcommands export a small audit bundle that proves a single fact, such
+ * as one transfer or one balance.
+ */
 export function register(audit: Command): void {
   const prove = audit.command('prove');
   registerTransfer(prove);
@@ -79,7 +82,10 @@ function registerTransfer(prove: Command): void {
   ).action(proveTransfer);
 }
 
-/** The servers are asked first, so that the backup is read only for what they no longer have. */
+/**
+ * Exports the proof of one transfer. If the servers report it as archived and `--backup` is given,
+ * finds its records in the backup and exports again with them.
+ */
 async function proveTransfer(id: string, folder: string, flags: TransferFlags): Promise<void> {
   const { backup } = flags;
   const transfer = parseId('id', id);

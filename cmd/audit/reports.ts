@@ -33,20 +33,22 @@ interface CamtFlags extends Flags, ConnectionFlags, TimeFlags {
 }
 
 /**
- * Begins a step of the work. Gives the function to call now and then with the part that is done.
+ * Starts a step of the progress display. Returns a callback to await periodically with the number
+ * of items done; it updates the display, and throws after Ctrl-C.
  */
 type Begin = (what: string, total?: number) => (done: number) => Promise<void>;
 
 interface Report {
-  /** `pieces` is the text, and `count` tells roughly how many pieces there are. */
+  /** The report's text, generated lazily. */
   readonly pieces: Iterable<string>;
+  /** Approximate number of chunks, for the progress display. */
   readonly count: number;
   readonly warnings?: readonly string[];
 }
 
 /**
- * Adds `audit hledger`, `audit csv` and `audit camt053`, which write a bundle in the formats of
- * auditors' own tools.
+ * Adds `audit hledger`, `audit csv` and `audit camt053`, which convert an audit bundle to formats
+ * that auditors' own tools read.
  */
 export function register(audit: Command): void {
   report(audit, 'hledger')
@@ -135,6 +137,10 @@ function named({ names }: BankRecords, ledgers: ReadonlySet<number>, { name }: A
   );
 }
 
+/**
+ * Whether account names and business days are available: through `--look-up`, or because the bundle
+ * has whole ledgers from their beginning.
+ */
 function hasRecords({ isWhole, fromTime }: Bundle, { lookUp }: CamtFlags): boolean {
   return lookUp === true || (isWhole && fromTime === 0n);
 }
@@ -155,7 +161,10 @@ function warningsOf(bundle: Bundle, flags: CamtFlags): string[] {
   ];
 }
 
-/** With other decimal places, the same proved amounts would read very differently. */
+/**
+ * Returns a notice that lists each ledger's currency and decimal places for the auditor to check.
+ * The bundle's proofs cover only minor units, so a wrong scale would misstate every amount.
+ */
 function unboundText({ ledgers }: Bundle): string {
   const all = [...ledgers.values()].map(
     ({ number, currency, currencyCode, scale }) =>
@@ -175,7 +184,7 @@ async function write(
         progress.step(what);
         return async (done) => {
           progress.update(`${what}: ${done}${total === undefined ? '' : ` of ${total}`}`);
-          // The pause lets Ctrl-C and the live line work.
+          // Yield to the event loop, so that Ctrl-C and the progress display work.
           await turn();
           signal.throwIfAborted();
         };

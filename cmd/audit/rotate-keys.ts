@@ -7,14 +7,14 @@ import { askAll, viewsOf } from '../cluster/ask-servers.ts';
 import { type ServersFlags, withServers } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 
-/** All logs must be sealed and signed by two zones within this time. */
+/** Timeout of a key rotation, during which all audit logs must be sealed and signed in 2 zones. */
 const ROTATION_MS_MAX = 60_000;
 
 export function register(audit: Command): void {
   withServers(audit.command('rotate-keys')).action(rotateKeys);
 }
 
-/** Asks one server, which brings in the others. */
+/** Runs `audit rotate-keys`: sends the request to one server, which coordinates the rest. */
 async function rotateKeys(flags: ServersFlags): Promise<void> {
   const address = await serverInTouch(flags);
   const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
@@ -30,13 +30,13 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
 }
 
 /**
- * Finds a server that is not cut off, if there is one. Keepers come first, for older releases let no
- * other do it. The call is never repeated at another server: after an unknown outcome that could
- * take a second key.
+ * Returns the address of the server to ask for a key rotation. It prefers one that knows a leader
+ * for every unit, and among those a full replica, because older releases let no other server
+ * rotate. There is no failover, because a retry after an unknown outcome could rotate twice.
  */
 async function serverInTouch(flags: ServersFlags): Promise<string> {
   const answers = await askAll(flags);
-  // This fails if no server answers.
+  // Throws if no server responded.
   viewsOf(answers);
   const views = answers.filter((answer) => 'topology' in answer);
   const inTouch = views.filter(({ topology }) =>

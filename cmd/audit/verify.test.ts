@@ -5,7 +5,7 @@ it.each([
   ['VERIFIED', 0, true],
   ['FAILED', 1, false],
   ['SELF-CONSISTENT', 3, false],
-])('audit verify --json adds ok behind a report that says %s', async (verdict, code, ok) => {
+])('audit verify --json appends ok to a report that says %s', async (verdict, code, ok) => {
   const report = { verdict, claims: [{ text: 'no terminal obeys this: \u001b[2J' }] };
   const log = vi.spyOn(console, 'log').mockImplementation(() => {});
   onTestFinished(() => log.mockRestore());

@@ -4,7 +4,10 @@ import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 
-/** Adds `audit verify`. It runs the program that every bundle contains, and exits with its code. */
+/**
+ * Adds `audit verify`, which runs the standalone verifier and exits with its code. Every audit
+ * bundle ships with a copy of that verifier.
+ */
 export function register(audit: Command): void {
   audit
     .command('verify <folder>')
@@ -51,7 +54,9 @@ export function register(audit: Command): void {
     });
 }
 
-/** The verifier has the same options as the command. */
+/**
+ * Turns the parsed options back into arguments for the standalone verifier, which takes the same.
+ */
 function argumentsOf(command: Command): string[] {
   return command.options.flatMap((option) => {
     const values: (string | true)[] = [command.getOptionValue(option.attributeName()) ?? []].flat();
@@ -59,11 +64,11 @@ function argumentsOf(command: Command): string[] {
   });
 }
 
-/** Prints the verifier's report with `ok` added, and gives its exit code. */
+/** Runs the verifier, prints its JSON report with a field `ok` added, and returns its exit code. */
 export async function verifyAsJson(verify: typeof main, args: string[]): Promise<number> {
   const lines: string[] = [];
   const code = await verify(args, (line: string) => lines.push(line), refuse);
-  // The verifier stands alone, and tells of wrong usage in words only.
+  // Wrong usage has no JSON report: the verifier passes it as text to `refuse`, which throws.
   console.log(JSON.stringify({ ...JSON.parse(lines.join('\n')), ok: code === 0 }, null, 2));
   return code;
 }

@@ -9,10 +9,17 @@ import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import type { Work } from './backup-flags.ts';
 
-/** A server that is down, or not upgraded yet, keeps its files for a later run. */
+/**
+ * gRPC statuses that only cause a warning: a server that is down or not yet upgraded keeps its
+ * access log files for a later backup run.
+ */
 const PASSING: readonly number[] = [GrpcStatus.unavailable, GrpcStatus.unimplemented];
 
-/** Gives the number of new files. One server's failure does not keep the others' logs full. */
+/**
+ * Copies every server's finished access log files into the backup, and returns how many were added.
+ * A failure is thrown only after all servers were tried, so that the rest can still free their
+ * files.
+ */
 export async function addAccessLogs(
   { store, signal, onWarning }: Work,
   recipients: Recipients | undefined,

@@ -24,7 +24,10 @@ interface Flags extends BackupFlags, ChangeFlags {
   readonly ignoreLedger?: readonly string[];
 }
 
-/** The server reads the open day of every institution before it answers. */
+/**
+ * Default `--wait` of `archive`. It is long because the server reads the open business day of every
+ * institution before it responds.
+ */
 const CHECK_SECONDS = 60;
 
 export function register(program: Command): void {
@@ -66,7 +69,7 @@ async function archive(flags: Flags): Promise<void> {
     const cluster = { ...archiveOf(topology), clusterId: topology.clusterId };
     const { base, records } = await onBackup(backup, `verifying ${backup}`, async (work) => {
       const place = await Place.open(work.store, policy, identities);
-      // Verifying may take hours, so all that can refuse at once comes first.
+      // Verifying the backup may take hours, so run all quick checks first.
       const base = await baseToArchive(place, point, cluster, keyFlags);
       const { horizon } = base;
       if (confirm !== undefined && confirm !== codeOf(horizon))
@@ -113,11 +116,18 @@ async function archive(flags: Flags): Promise<void> {
   });
 }
 
+/**
+ * Returns the code that the operator must pass to `--confirm`: a prefix of the base backup's hash.
+ */
 function codeOf({ baseHash }: { readonly baseHash: string }): string {
   return baseHash.slice(0, 12);
 }
 
-/** A server of release 0.3.0 would accept the base, overlook one of its rules, and lose notes. */
+/**
+ * Returns the responding server's archive status. Throws if it has no audit log, or if it is of
+ * release 0.3.0 or older, which would ignore one of the base backup's retention rules and lose
+ * transfer notes.
+ */
 function archiveOf({ archive, serverId, ruleVersion }: Topology): NonNullable<Topology['archive']> {
   const isOld = ruleVersion < RuleVersion.keptNotes;
   if (archive?.hasAuditLog && !isOld) return archive;
@@ -127,6 +137,7 @@ function archiveOf({ archive, serverId, ruleVersion }: Topology): NonNullable<To
   throw new FailedError(`server ${serverId} ${why}`, { code });
 }
 
+/** Waits until every unit has adopted the archive horizon at `epoch`. False with `--background`. */
 async function adopted(client: EvenkeelClient, flags: Flags, epoch: number): Promise<boolean> {
   const look = await watchCluster(client, flags, 'units adopt the horizon', (now) => {
     const have = now.views.flatMap(({ archive }) =>

@@ -38,14 +38,18 @@ export function withTo(command: Command, what: string): Command {
 }
 
 /**
- * A time means its first instant, or going back behind a mistake at 04:07:30 with `--to 04:07Z`
- * could bring the mistake along. A day includes all its cuts.
+ * Parses `--to` into the backup increment (cut) to stop at; null means the newest. A day includes
+ * all its increments. A time means its first instant, so that `--to 04:07Z` excludes a mistake made
+ * at 04:07:30.
  */
 export function pointOf({ to }: BackupFlags): CutPoint {
   return baseOf('--to', to) ?? null;
 }
 
-/** A base is named as a cut is. */
+/**
+ * Parses a flag that selects a base backup or an increment: an epoch, a time (its first instant) or
+ * a day (its last instant). Returns undefined if the flag was not given.
+ */
 export function baseOf(flag: string, text?: string): NonNullable<CutPoint> | undefined {
   if (text === undefined) return undefined;
   return parsePoint(flag, text, text.includes('T') ? 'start' : 'end');
@@ -60,16 +64,20 @@ export function policyOf({ policy }: BackupFlags): Uint8Array | null {
   });
 }
 
+/** The open backup store, cancellation signal and progress callbacks of a command on a backup. */
 export interface Work {
   readonly store: SharedStore;
   readonly signal: AbortSignal;
   readonly progress: Progress;
-  /** Shows how many records are done, and throws once the user has interrupted. */
+  /** Displays the number of records processed. Throws once the user has pressed Ctrl-C. */
   readonly onProgress: (done: number, total: number) => void;
   readonly onWarning: (text: string) => void;
 }
 
-/** Works on the backup at `place` until that is done, or the user interrupts. */
+/**
+ * Opens the backup at `location`, a folder or S3 URL, runs `work` on it with a progress line
+ * labelled `label`, and closes it. Ctrl-C aborts the work.
+ */
 export function onBackup<T>(
   place: string,
   doing: string,

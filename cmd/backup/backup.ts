@@ -25,7 +25,10 @@ import { addBase, addCopy, type BaseFlags, forget, withBases } from './bases.ts'
 import { confirmCut } from './confirm.ts';
 import { identitiesIn, identityOption, recipientOptions, recipientsIn } from './key-flags.ts';
 
-/** All that was answered until now is sealed and signed first, which takes a while after a rush. */
+/**
+ * Default `--wait` of `backup`. It is long because the servers first seal and sign all acknowledged
+ * writes, which takes a while after heavy load.
+ */
 const WAIT_SECONDS = 60;
 
 interface Flags extends BaseFlags {
@@ -36,7 +39,7 @@ interface Flags extends BaseFlags {
   readonly verify?: true;
 }
 
-/** Adds `backup`, which only ever adds files to its place. */
+/** Adds `backup`, which extends, lists or verifies a backup. It never changes or deletes a file. */
 export function register(program: Command): void {
   const command = program
     .command('backup <place>')

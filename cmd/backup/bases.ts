@@ -60,6 +60,7 @@ export function withBases(command: Command): Command {
     );
 }
 
+/** Runs `backup --base`: builds a base backup from the stored increments, without any server. */
 export async function addBase(place: string, flags: BaseFlags): Promise<void> {
   const codes = flags.keepCodes?.split(',').map((text) => parseRange(text, '--keep-codes')) ?? [];
   const rules = codes.map(({ first: codeFrom, last: codeTo }) => {
@@ -79,12 +80,13 @@ export async function addBase(place: string, flags: BaseFlags): Promise<void> {
   show(place, base, flags);
 }
 
+/** Runs `backup --copy-base`: starts a new backup from a base backup of another one. */
 export async function addCopy(place: string, flags: BaseFlags): Promise<void> {
   const [policy, from] = [policyOf(flags), baseOf('--from', flags.from)];
   const [identities, recipients] = [await identitiesIn(flags), await recipientsIn(flags)];
   assertParentExists(place);
   const pieces = auditPieces(flags);
-  // A base may be copied while no cluster runs, so the default addresses are not tried.
+  // A base backup may be copied while no cluster runs, so the default addresses don't count.
   const isClusterNamed = addressesOf(flags, process.env, []).length > 0;
   const base = await onBackup(place, `copying a base to ${place}`, async (work) => {
     const store = await openStore(flags.copyBase!, work.signal);
@@ -104,6 +106,10 @@ export async function addCopy(place: string, flags: BaseFlags): Promise<void> {
   show(place, base, flags);
 }
 
+/**
+ * Runs `backup --forget-before`: lists the folders that a base backup makes unnecessary, but
+ * deletes nothing.
+ */
 export async function forget(place: string, flags: BaseFlags): Promise<void> {
   const from = parsePoint('--forget-before', flags.forgetBefore!, 'start');
   const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];

@@ -5,14 +5,17 @@ import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import { addressesOf } from '../cluster/servers.ts';
 
-/** Tells the cluster that the cut of this time is stored. Asks each server once, and warns if none listens. */
+/**
+ * Reports to the cluster that the backup increment (cut) taken at `time` is stored, which archiving
+ * requires. Tries each server once, and only warns if all fail.
+ */
 export async function confirmCut(flags: ServersFlags, time: string): Promise<void> {
   const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
   let failure: CallError | undefined;
   for (const address of addressesOf(flags)) {
     failure = await calls.confirmBackup(address, time).then(
       () => undefined,
-      // A cluster with a server of 0.4.0 keeps no record of backups.
+      // A cluster that still has a 0.4.0 server does not record backups.
       (error: CallError) => (error.code === GrpcStatus.unimplemented ? undefined : error),
     );
     if (failure === undefined) break;

@@ -41,7 +41,7 @@ function found(settings: CutSettings | null, flags: Partial<LayoutFlags> = {}) {
   return { configs, survives, dropped: dropped.map(({ what }) => what) };
 }
 
-test('the commit rule, administrators, console, tokens and tuning come back', () => {
+test('the commit rule, administrators, console, tokens and tuning are restored', () => {
   const administrators = ['cert:ann', 'cert:Bob Ng', 'token:carl'];
   const kept = {
     access: { administrators, ...TOKENS },
@@ -69,7 +69,7 @@ test('a console on loopback stays there', () => {
   expect(configs[1]!.consoleListen).toBe('127.0.0.1:7426');
 });
 
-test('all that the new cluster cannot have is named', () => {
+test('every setting that the new cluster cannot have is reported', () => {
   const tls = { certFile: 'a', keyFile: 'b', caFile: 'c', clientCaFile: 'd' };
   const { tokenKeysUrl: _, ...tokens } = TOKENS;
   const settings = settingsOf(
@@ -108,13 +108,13 @@ test('all that the new cluster cannot have is named', () => {
   ]);
 });
 
-test('five copies come back on five servers', () => {
+test('five replicas are restored on five servers', () => {
   const server = [...TWO_CITIES, 'rome/a=10.9.0.4', 'rome/b=10.9.0.5'];
   const { configs, dropped } = found(settingsOf({}, { copies: 5 }), { server });
   expect([configs[0]!.copies, dropped]).toEqual([5, []]);
 });
 
-test('flags replace the former administrators and tokens, and that is said', () => {
+test('flags replace the backed-up administrators and tokens, with a notice', () => {
   const settings = settingsOf({ access: { administrators: ['cert:ann', 'cert:bob'], ...TOKENS } });
   const tokens = { tokenIssuer: 'new', tokenAudience: 'new', tokenKeysUrl: 'https://new.example' };
   const { configs, dropped } = found(settings, { administrator: ['ann', 'dora'], ...tokens });
@@ -122,19 +122,19 @@ test('flags replace the former administrators and tokens, and that is said', () 
   expect(dropped).toEqual(['tokens', 'access.administrators']);
 });
 
-test('a cut without settings says so, and that four eyes lack a second person', () => {
+test('a cut without settings is reported, and so is a missing second person for four eyes', () => {
   const { configs, survives, dropped } = found(null);
   expect(configs[0]!.access).toEqual({ administrators: ['cert:admin'] });
   expect([survives, dropped]).toEqual(['zone', ['settings', 'access.administrators']]);
 });
 
-test("a folder for 'up' keeps the commit rule, and names the rest", () => {
+test("a folder for 'up' keeps the commit rule, and reports the other settings as dropped", () => {
   const { survives, dropped } = localFounding('new', ABOUT, settingsOf());
   expect(survives).toBe('city');
   expect(dropped.map(({ what }) => what)).toEqual(['rights', 'access.administrators']);
 });
 
-test('spare units come back, in the configurations and in the registry', () => {
+test('spare units are restored, in the configurations and in the registry', () => {
   const about = { ...ABOUT, units: [...ABOUT.units, ...ABOUT.units], spareUnits: 1 };
   const settings = settingsOf({ units: 2, spareUnits: 1 });
   const layout = { ...FOLDERS, server: TWO_CITIES, administrator: [] };

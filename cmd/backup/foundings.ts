@@ -15,20 +15,23 @@ import { table } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
 import { DEFAULT_ADMINISTRATOR } from '../init/questions.ts';
 
-/** A backup tells this of its cluster. */
+/** Description of the cluster from which a backup was taken. */
 export interface FormerCluster extends CutAbout {
   readonly spareUnits: number;
 }
 
-/** A new cluster, and what its operator does with it. */
+/** The cluster that a restore creates, with what the command prints about it. */
 export interface DescribedFounding extends Founding {
   readonly nextSteps: string;
   readonly dropped: readonly Dropped[];
-  /** These facts go into the line of JSON. */
+  /** Additional fields for the `--json` output. */
   readonly facts: object;
 }
 
-/** Founds a cluster of machines: each gets the files that `init` writes, and a data folder. */
+/**
+ * Plans a restored cluster for separate machines (`restore --server`). Each server gets the files
+ * that `init` writes, plus a data folder. Nothing is written until `write` is called.
+ */
 export function machinesFounding(
   root: string,
   { units, spareUnits, registry }: FormerCluster,
@@ -81,8 +84,9 @@ export function machinesFounding(
 }
 
 /**
- * Lists the former administrators who get a certificate of the new CA; client.json needs one. The
- * others are carried over as settings.
+ * Returns the backed-up cluster's certificate administrators, who get new certificates from the new
+ * CA, or else the default one, because client.json needs a certificate. Other administrators are
+ * carried over as settings.
  */
 function issuedAgain(settings: CutSettings | null): string[] {
   let names: string[] = [];
@@ -90,13 +94,16 @@ function issuedAgain(settings: CutSettings | null): string[] {
     try {
       names = addAdministrator(former, names);
     } catch {
-      // No file can have this name.
+      // Skip a name that is reserved or not valid as a file name.
     }
   }
   return names.length > 0 ? names : [DEFAULT_ADMINISTRATOR];
 }
 
-/** A configuration has no currency codes. The restored registry keeps them. */
+/**
+ * Returns the ledgers in the form of a server's configuration, which has no ISO currency codes.
+ * Those are restored with the cluster registry.
+ */
 export function ledgersOf({
   ledgers,
 }: CutAbout['registry']): { ledger: number; currency: string; scale: number }[] {

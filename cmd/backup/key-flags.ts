@@ -19,7 +19,7 @@ export interface IdentityFlags {
   readonly identity?: readonly string[];
 }
 
-/** Gathers the values of an option that may be given several times, or not at all. */
+/** Returns an optional, repeatable option whose values are collected in an array. */
 const repeated = (flags: string, description: string): Option =>
   new Option(flags, `${description}; repeatable`).argParser(addValue);
 
@@ -47,9 +47,12 @@ export async function identitiesIn({ identity }: IdentityFlags): Promise<Identit
   return asMisuse(() => identitiesOf(identity.flatMap((file) => keysIn('--identity', file))));
 }
 
-/** Reads a file of keys as `age` does: one a line, with comments after `#`. */
+/**
+ * Reads a key file as `age` does: one key per line, skipping blank lines and lines that begin with
+ * `#`.
+ */
 function keysIn(flag: string, file: string): GivenKey[] {
-  // A message must not repeat a key that was typed in place of its file.
+  // If a secret key was typed in place of the file name, no error message may echo it.
   if (/AGE-SECRET-KEY-/i.test(file)) throw new Error(`${flag} takes a file, and no secret key`);
   const keys = readTextFile(file)
     .split('\n')

@@ -6,7 +6,7 @@ import { clusterIn, writeCluster } from '../../tools/local/cluster-folder.ts';
 import { switchLine } from '../cluster/client-file.ts';
 import { type DescribedFounding, type FormerCluster, ledgersOf } from './foundings.ts';
 
-/** Founds three zones on this machine, in a folder for `evenkeel up`. */
+/** Plans a restored cluster of 3 zones on this machine, in a folder that `evenkeel up` can run. */
 export function localFounding(
   root: string,
   { units, spareUnits, registry }: FormerCluster,

@@ -40,7 +40,9 @@ interface Flags extends BackupFlags, Partial<Omit<LayoutFlags, 'units' | 'spareU
   readonly server: readonly string[];
 }
 
-/** Adds `restore`, which writes into a new folder, and asks no server. */
+/**
+ * Adds `restore`, which creates a new cluster's files from a backup, without contacting a server.
+ */
 export function register(program: Command): void {
   const command = program.command('restore <place>');
   withTo(command, 'restore')
@@ -83,7 +85,7 @@ async function run(place: string, flags: Flags): Promise<void> {
         layout === null
           ? (await import('./local-founding.ts')).localFounding(into, about, settings)
           : machinesFounding(into, about, settings, layout);
-      // These come before the books, which may take hours: a flag could avoid some.
+      // Print these before restoring the books, which may take hours: a flag could avoid some.
       for (const { what, text } of founding.dropped)
         work.progress.note(`not restored: ${what}: ${text}`);
       return { chain, founding, warnings: await restore(chain, into, founding, work.onProgress) };
@@ -134,13 +136,20 @@ Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a b
   }${chain.last.about.format === BackupFormat.first ? '' : `\n${REPEAT_ERASURES}`}`);
 }
 
+/**
+ * Returns a warning if the restore starts from a base backup that is newer than the cluster's
+ * archive horizon, so that it omits transfers which the servers still had.
+ */
 function lostHistory({ base, last }: Chain): Dropped[] {
   if (base === null || base.epoch <= (last.about.registry.horizon?.epoch ?? 0)) return [];
   const text = `the former cluster still had rows from before the base of ${base.cut.about.time}, which count as archived now`;
   return [{ what: 'history', text }];
 }
 
-/** Gives null for a cluster on this machine. Wrong flags are told before the backup is read. */
+/**
+ * Returns the flags that lay out the new cluster on several machines, or null for a local cluster
+ * (no `--server`). Validates them, so that mistakes surface before the backup is read.
+ */
 function layoutOf(flags: Flags): Omit<LayoutFlags, 'units'> | null {
   const { server, administrator, configDir, dataDir } = flags;
   if (server.length === 0) {

@@ -33,7 +33,7 @@ function open(
   flags: InstitutionFlags & { readonly reopen?: boolean },
 ): Promise<void> {
   const party = parseId('customer', customer, 2n ** 64n - 1n);
-  // An IBAN that is pasted without quotes comes in groups.
+  // An IBAN pasted without quotes arrives as several arguments.
   const typed = words.length === 0 ? undefined : words.join(' ');
   if (typed !== undefined) parseName('name', typed);
   return withClient(flags, async (client) => {

@@ -34,7 +34,9 @@ interface OpenFlags extends ConnectionFlags {
 
 interface CharterFile {
   readonly charter: Charter;
-  /** The file's JSON, whatever its encoding was. */
+  /**
+   * The institution file's content, serialized again as JSON, independent of its original encoding.
+   */
   readonly file: string;
 }
 
@@ -125,7 +127,7 @@ async function open(
   const status = isNew ? 'created' : 'exists';
   const today = opened.institution!.openDay;
   const isRehearsal = isRehearsed(institution, parseDay('day', today));
-  // The JSON has terms in the library's form.
+  // The JSON output shows terms in the bank library's form, not in the Bank service's.
   const shown = (named: typeof opened.lateTerms, all: readonly Terms[]) =>
     named.map(({ product, fromDay, rate }) => ({
       ...all.findLast((one) => one.product === product && formatDay(one.from) === fromDay),

@@ -10,12 +10,18 @@ export interface LoanFlags extends InstitutionFlags {
   readonly loan?: string;
 }
 
-/** Reads a party number, or a name of the borrower's current account. */
+/**
+ * Parses a customer argument: a 64-bit party (customer) number, or a name of the customer's current
+ * account, such as its IBAN.
+ */
 export function parseBorrower(text: string, field = 'borrower'): AccountArg {
   return parseAccount(field, text, 2n ** 64n - 1n);
 }
 
-/** `code` is that of the refusal if a name is another kind of account's. */
+/**
+ * Resolves a customer argument to its party (customer) number. Throws a `BankError` with `code` if
+ * a name belongs to an account that is not a customer's current account.
+ */
 export async function partyOf(
   { client, ledger }: Institution,
   arg: AccountArg,
@@ -34,7 +40,10 @@ export function loanNumberOf({ loan }: LoanFlags): number | undefined {
   return loan === undefined ? undefined : parseWhole('--loan', loan, LOAN_NUMBER_MAX);
 }
 
-/** Without a number this gives loan 0, or else the borrower's only loan. */
+/**
+ * Loads a borrower's loan by number. Without a number it takes loan 0, or else the only loan, and
+ * throws `MisuseError` if there are several.
+ */
 export async function loanOf(
   institution: Institution,
   party: bigint,

@@ -1,5 +1,6 @@
-// A runner closes and works days with the library: one trial balance serves all its institutions, and it
-// sets its own pace. A lender who may not book has the service Bank do the same.
+// End-of-day processing through the Bank service, for a caller who is a lender but not a writer. A
+// writer runs the bank library in its own process instead, where one trial balance serves all
+// institutions and the caller sets the rate limits.
 
 import { dateIn } from '../../bank/basics/dates.ts';
 import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
@@ -16,7 +17,10 @@ import {
 import type { BankResponse } from '../../client/index.ts';
 import { done, holds } from '../cluster/bank-calls.ts';
 
-/** Gives the institutions in which the caller is a lender and no writer. */
+/**
+ * Returns the institutions in which the caller has the role lender but not writer, and so must
+ * close days through the Bank service.
+ */
 export async function servedAmong(all: readonly Institution[]): Promise<Set<Institution>> {
   const caller = await all[0]!.client.whoami();
   const isServed = ({ ledger: { number } }: Institution) =>
@@ -24,7 +28,10 @@ export async function servedAmong(all: readonly Institution[]): Promise<Set<Inst
   return new Set(all.filter(isServed));
 }
 
-/** Closes the day, or without one every date that has ended, and adds the outcomes to `closings`. */
+/**
+ * Closes a business day of each institution through the Bank service, and adds the outcomes to
+ * `closings`. Without a target day, it closes every day that has ended.
+ */
 export async function closeByService(
   served: Iterable<Institution>,
   asked: Pick<Closing, 'day' | 'withMissed'> | undefined,
@@ -48,18 +55,24 @@ export async function closeByService(
   }
 }
 
-/** Does what `workDays` does, with a call for each day. Without work it makes none, and so is not logged. */
+/**
+ * Books the outstanding interest and charges like `workDays`, but through the Bank service, with
+ * one call per closed day. With nothing to do it makes no call, and so no access log entry.
+ */
 export async function* workByService(institution: Institution): AsyncGenerator<WorkedDay> {
   const { client, ledger } = institution;
   const open: Day = await institution.today();
   while ((await firstUnworkedDay(institution)) < open) {
     const { days } = await done(client.bank.workDays({ ledger: ledger.number, limit: 1 }));
-    // Another runner has done the rest.
+    // Another process has done the remaining days.
     if (days[0] === undefined) return;
     yield await workedOf(institution, days[0]);
   }
 }
 
+/**
+ * Converts the Bank service's summary of a day to the library's form, reading its interest totals.
+ */
 async function workedOf(
   institution: Institution,
   told: BankResponse<'workDays'>['days'][number],

@@ -16,10 +16,13 @@ import { exitWith } from '../exit-with.ts';
 import { closeByService, servedAmong } from './day-calls.ts';
 import { faultOf, type InstitutionsFlags, namesOf } from './institutions.ts';
 
-/** Fewer are read within seconds, and need no line of progress. */
+/** Number of events read from which closing a day shows progress. Fewer take only seconds. */
 const MANY_EVENTS = 50_000;
 
-/** Closes the day, or without one every date that has ended, and prints a line for each institution. */
+/**
+ * Closes the business day `day`, or if undefined every day that has ended, and prints a line for
+ * each institution.
+ */
 export async function closeDays(
   all: readonly Institution[],
   day: Day | undefined,
@@ -48,7 +51,7 @@ export async function closeDays(
       else if (json) console.log(toJson({ ...namesOf(institution), day: null, ok: true }));
       else console.log(`${name}: no open day has ended in ${institution.timeZone}`);
     } catch (error) {
-      // Nothing more is done for a single institution whose date is refused.
+      // If one date of one institution was requested, its refusal ends the command.
       if ((day !== undefined && all.length === 1) || !isOfOneInstitution(error)) throw error;
       exitWith(faultOf(institution.ledger, error), json);
     }

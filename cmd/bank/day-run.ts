@@ -23,7 +23,10 @@ import {
   warnOfStrays,
 } from './institutions.ts';
 
-/** A runner may share its machine with a server, whose customers come first. */
+/**
+ * Books the interest and charges of all closed business days that still need them. Runs at the
+ * lowest CPU priority, because it may share its machine with a server.
+ */
 export async function runDays(
   institutions: readonly Institution[],
   rates: Rates,
@@ -41,7 +44,10 @@ export async function runDays(
   );
 }
 
-/** Without a pace, a server does the work. */
+/**
+ * Books and prints one institution's outstanding end-of-day work. If `pace` is null, the Bank
+ * service does the work. Throws at the end if any booking was refused.
+ */
 async function run(
   institution: Institution,
   pace: WorkPace | null,
@@ -89,7 +95,10 @@ function depositsText(institution: Institution, { deposits }: WorkedDay): string
   return `; ${moneyText(institution, interest)} on ${counted(deposits.count, 'deposit')}, ${counted(deposits.postings, 'posting')}`;
 }
 
-/** Only an institution with numbered loans can have instalments to collect. */
+/**
+ * Formats a count of charges. From books version 1 on it mentions collections too, because only
+ * such an institution can have instalment loans.
+ */
 function chargesText({ version }: Institution, count: number): string {
   if (version === 0) return counted(count, 'charge');
   return count === 1 ? '1 charge or collection' : `${count} charges and collections`;

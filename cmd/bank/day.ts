@@ -81,7 +81,10 @@ export function register(program: Command): void {
   );
 }
 
-/** A cluster that `restore` has made for `up` needs no credentials. */
+/**
+ * Closes business days whose transfers are already archived, by reading them from a local cluster
+ * restored from backup. Such a cluster, at `servers`, needs no credentials.
+ */
 async function closeFromRestored(
   all: readonly Institution[],
   servers: string,
@@ -138,7 +141,7 @@ async function status(all: readonly Institution[], flags: InstitutionsFlags): Pr
 
 async function statusOf(institution: Institution) {
   const { timeZone, firstDay } = institution;
-  // The work never passes the open day, which is therefore read last.
+  // Read the open day last, so that the first unprocessed day cannot be later than it.
   const unworked = await firstUnworkedDay(institution);
   const open = await institution.today();
   return {

@@ -4,6 +4,7 @@ import { dayField, rateField } from '../cluster/bank-calls.ts';
 import { type Kind, type Plan, sumOf } from './import-run.ts';
 import { counted } from './institutions.ts';
 
+/** The deposit-specific steps of `deposit import`. */
 export const KIND: Kind<RunningDeposit, Plan> = {
   layout: DEPOSITS,
 

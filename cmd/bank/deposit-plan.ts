@@ -1,4 +1,5 @@
-// This command needs no cluster, and imports single files so that it starts without the client.
+// `deposit plan` needs no cluster. It imports individual files, so that it starts without loading
+// the client.
 
 import { type Command, Option } from 'commander';
 import { formatDay, parseDay } from '../../bank/basics/dates.ts';
@@ -44,7 +45,7 @@ const FLAG_OF_FIELD: Readonly<Record<string, string>> = {
   surcharges: 'surcharge',
 };
 
-/** Adds `deposit` with this subcommand alone. */
+/** Adds `deposit` with only its subcommand `plan`, which avoids loading the other subcommands. */
 export function register(program: Command): void {
   addPlan(program.command('deposit'));
 }

@@ -223,7 +223,7 @@ async function show(deposit: Deposit, { json }: Flags): Promise<void> {
   );
 }
 
-/** The JSON has a line for each deposit. */
+/** Prints a customer's deposits as a table, or as one line of JSON each. */
 async function list(institution: Institution, party: bigint, { json }: Flags): Promise<void> {
   const rows = [
     ['deposit', 'product', 'since', 'until', 'rate', 'balance', 'interest not posted', ''],

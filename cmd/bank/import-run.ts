@@ -26,12 +26,15 @@ import type { ImportFlags } from './import.ts';
 import { counted, institutionOf, moneyText, namesOf } from './institutions.ts';
 import { withFlagName } from './schedule-flags.ts';
 
+/** The result of checking one loan or deposit of an import file. */
 export interface Plan {
-  /** An earlier import has begun the contract. */
+  /** Whether an earlier run has already started, or finished, importing this loan or deposit. */
   readonly isKnown: boolean;
+  /** The business day to which the file's balances refer. */
   readonly asOf: Day;
 }
 
+/** A row of an import file that has passed the check, with its line number. */
 export interface Checked<Item, Planned> {
   readonly line: number;
   readonly item: Item;
@@ -39,14 +42,18 @@ export interface Checked<Item, Planned> {
 }
 
 interface Run {
+  /** The account code against which the imported balances are booked. */
   readonly against: number;
+  /** SHA-256 of the parsed rows, by which a repeated import recognizes its file. */
   readonly key: string;
 }
 
-/** What the import of loans and that of deposits do differently. */
+/** The steps in which importing loans from CSV differs from importing deposits. */
 export interface Kind<Item extends Contract, Planned extends Plan> {
   readonly layout: Layout<Item>;
-  /** Gives a function that checks a batch, and books nothing. */
+  /**
+   * Returns a function that validates a batch without booking it, with a result or error per item.
+   */
   checker(
     institution: Institution,
     run: Run,
@@ -56,7 +63,10 @@ export interface Kind<Item extends Contract, Planned extends Plan> {
     items: readonly Item[],
     shared: Run & { readonly ledger: number; readonly asOfDay: string },
   ): Promise<BankResponse<'importLoans' | 'importDeposits'>>;
-  /** JSON has the facts, and text the remarks. */
+  /**
+   * Summarizes the checked rows. `totals` are always printed, `facts` only with `--json`, and
+   * `remarks` only without it.
+   */
   report(
     checked: readonly Checked<Item, Planned>[],
     money: (minor: bigint) => string,
@@ -68,7 +78,10 @@ export interface Kind<Item extends Contract, Planned extends Plan> {
   };
 }
 
-/** Checks all rows, and only then books any. */
+/**
+ * Imports loans or deposits from a CSV file. Validates every row before it books any, then sends
+ * them to the Bank service in batches. It is idempotent, so it can be rerun after a failure.
+ */
 export function runImport<Item extends Contract, Planned extends Plan>(
   kind: Kind<Item, Planned>,
   file: string,
@@ -96,7 +109,8 @@ export function runImport<Item extends Contract, Planned extends Plan>(
     progress.step('checking the file');
     const { rows, names, notes } = await readContracts(file, kind.layout, { ...form, ledger });
     if (rows.length === 0) throw new FileError(file, null, `has no ${noun}s`);
-    // A file that was saved again has the same key, and one with further rows has another.
+    // Hash the parsed rows, not the bytes: saving the file again keeps the key, but adding rows
+    // changes it.
     const digest = createHash('sha256');
     for (const { item } of rows) digest.update(toJson(item));
     const run = { against, key: digest.digest('hex') };

@@ -14,7 +14,7 @@ export interface ImportFlags extends InstitutionFlags {
   readonly dryRun?: true;
 }
 
-/** Adds `import` to the command `loan` or `deposit`. */
+/** Adds the subcommand `import` to `parent`, which is `loan` or `deposit`. */
 export function addImport(parent: Command): void {
   const isLoan = parent.name() === 'loan';
   const learnt = '(default: detected, if the file leaves no doubt)';
@@ -51,7 +51,7 @@ export function addImport(parent: Command): void {
         `check the file, ${isLoan ? 'list the loans whose instalments would differ' : 'show its totals'}, and book nothing`,
       ),
   ).action(async (file: string, flags: ImportFlags) => {
-    // No other command of the bank needs the parser of CSV.
+    // Loaded lazily, because no other bank command needs the CSV parser.
     const { runImport } = await import('./import-run.ts');
     if (isLoan) await runImport((await import('./loan-import.ts')).KIND, file, flags);
     else await runImport((await import('./deposit-import.ts')).KIND, file, flags);

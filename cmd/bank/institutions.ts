@@ -18,9 +18,12 @@ export interface InstitutionsFlags extends ConnectionFlags {
   readonly all?: true;
 }
 
-/** A short read is under way for this many institutions. */
+/** Concurrency limit for short reads, one per institution. */
 export const LEDGERS_AT_ONCE = 32;
-/** Each of these reads all its units at once, so more would keep customers waiting. */
+/**
+ * Concurrency limit for long jobs, one per institution. Each job reads all units in parallel, so
+ * more would delay customers' requests.
+ */
 const JOBS_AT_ONCE = 16;
 
 export function withInstitution(command: Command): Command {
@@ -66,7 +69,10 @@ export async function institutionsOf(
   return readEach([...named], (ledger) => Institution.load(client, ledger), skip);
 }
 
-/** Does a job for each institution. A fault in the books of one does not keep the others from theirs. */
+/**
+ * Runs `job` for each institution, with limited concurrency. An error specific to one institution
+ * does not stop the rest: at the end the last such error is thrown, and earlier ones are printed.
+ */
 export async function forEach(
   institutions: readonly Institution[],
   flags: InstitutionsFlags,
@@ -84,7 +90,7 @@ export async function forEach(
   if (last !== undefined) throw last;
 }
 
-/** Gives an error that says which institution it concerns. */
+/** Returns the error with its message prefixed by the institution's name, unless it already is. */
 export function faultOf(ledger: Ledger, error: Error): Error {
   if (error.message.startsWith(ledger.currency)) return error;
   const message = `${ledger.currency}: ${error.message}`;
@@ -100,14 +106,15 @@ export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** Every line of JSON about an institution begins with these fields. */
+/** Returns the fields that identify an institution in a command's JSON output. */
 export function namesOf({ ledger }: Institution) {
   return { institution: ledger.currency, ledger: ledger.number };
 }
 
 /**
- * A ledger whose diary can't be read is left out if `skip` is there to hear of it, and if another
- * institution is found.
+ * Loads the institution of each ledger, omitting ledgers for which `read` returns null. With
+ * `skip`, an error specific to one ledger, such as unreadable control records, goes to `skip` and
+ * is not thrown, provided that at least one institution loads.
  */
 async function readEach(
   ledgers: readonly Ledger[],
@@ -151,7 +158,11 @@ function theOnly(found: readonly Institution[]): Institution {
   );
 }
 
-/** Nothing of the bank's is left undone for a stray, and none can be removed, so they change no exit code. */
+/**
+ * Prints a warning about skipped foreign accounts or records (strays), which have the bank's form
+ * but were made by another program. They don't affect the exit code, because they block none of the
+ * bank's work and cannot be removed.
+ */
 export function warnOfStrays(name: string, strays: NamedStrays | undefined): void {
   if (strays === undefined) return;
   const more = strays.count - strays.named.length;

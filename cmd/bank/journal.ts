@@ -22,7 +22,9 @@ interface Flags extends InstitutionFlags {
   readonly csv?: true;
 }
 
-/** Programs rely on this order, so new columns must come last. */
+/**
+ * Columns of `report journal --csv`. Programs rely on the order, so append new columns at the end.
+ */
 const COLUMNS = [
   'day',
   'kind',

@@ -103,6 +103,7 @@ export function addChanges(loan: Command): void {
   );
 }
 
+/** Returns the flags with `--reason` turned into the text of the order's transfer note. */
 function noted({ reason, ...flags }: ReasonFlags): OrderFlags {
   return { ...flags, ...(reason !== undefined && { text: reason }) };
 }

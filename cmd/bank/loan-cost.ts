@@ -64,7 +64,10 @@ export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Pr
   );
 }
 
-/** A sum without one of the servers would be too low, so there is none. */
+/**
+ * Returns the topology response of every server. Throws `server_silent` if one is missing, because
+ * the cost summed over the servers would be too low.
+ */
 async function askEach(flags: CostFlags): Promise<Topology[]> {
   const answers = await askAll(flags);
   // Two addresses may lead to one server.

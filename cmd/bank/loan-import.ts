@@ -11,9 +11,13 @@ import { dayField, rateField } from '../cluster/bank-calls.ts';
 import { type Checked, type Kind, sumOf } from './import-run.ts';
 import { counted } from './institutions.ts';
 
-/** A last instalment is listed if it is larger than the old core's by more than one part in so many. */
+/**
+ * Tolerance for an imported loan's last instalment, as a divisor: the loan is reported if that
+ * instalment, less any balloon, exceeds the old system's instalment by more than 1/20.
+ */
 const LAST_WITHIN = 20n;
 
+/** The loan-specific steps of `loan import`. */
 export const KIND: Kind<RunningLoan, ImportPlan> = {
   layout: LOANS,
 

@@ -9,14 +9,14 @@ import {
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { counted, type InstitutionFlags, moneyText, namesOf } from './institutions.ts';
 
-/** The JSON has a line for each loan. */
+/** Prints a borrower's loans as a table, or as one line of JSON each. */
 export async function listLoans(
   institution: Institution,
   party: bigint,
   { json }: InstitutionFlags,
 ): Promise<void> {
   const found = await loansOf(institution, party);
-  // This says that the borrower has none.
+  // Without any loan, `Loan.load` throws the usual error.
   const loans = found.length > 0 ? found : [await Loan.load(institution, party)];
   const rows = (await standingsOf(loans)).map((standing, i) => {
     const { number, contract } = loans[i]!;

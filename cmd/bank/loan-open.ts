@@ -48,7 +48,9 @@ interface Named {
 
 type Opener = (institution: Institution) => Promise<BankResponse<'openLoan'>>;
 
-/** Each of these makes the loan one with instalments. */
+/**
+ * Options of `loan open` that select an instalment loan. With none of them it opens a credit line.
+ */
 const OF_SCHEDULE: (keyof OpenFlags)[] = [
   'principal',
   'start',
@@ -185,7 +187,7 @@ function instalmentsOf(named: Named, flags: OpenFlags): Opener {
     for (const [flag, name, value] of expected) {
       if (value === null) continue;
       const terms = termsToOpenWith(institution, await institution.present(), product);
-      // A repeat may come after the product has got other terms.
+      // Accept a retry for an existing loan, even if the product's terms have changed since.
       if (terms[name] === value || (await Loan.find(institution, borrower, loan))) continue;
       throw new BankError(
         'bad_input',

@@ -1,4 +1,4 @@
-// What the commands that name a loan have in common, and those that book an order on it.
+// Options and plumbing shared by the commands that look up a loan or book an order on it.
 
 import type { Command } from 'commander';
 import type { Institution, Loan } from '../../bank/index.ts';
@@ -28,7 +28,9 @@ export interface OrderFlags extends LoanFlags, NoteFlags {
   readonly payIn?: true;
 }
 
-/** All requests for an order have these fields. */
+/**
+ * The fields shared by all Bank service requests that change a loan. `id` is the idempotency key.
+ */
 export interface Order {
   readonly ledger: number;
   readonly borrower: bigint;
@@ -37,12 +39,16 @@ export interface Order {
   readonly note?: Note;
 }
 
-/** A repayment also tells how much of each debt it has paid, and of a claim. */
+/**
+ * The Bank service's response to a loan order. A repayment adds `paid`, by kind of debt, and
+ * `recovered`, the amount paid on a written-off loan. Amounts are in minor units.
+ */
 export type Outcome = BankResponse<'draw'> & {
   readonly amount?: string | bigint;
   readonly paid?: Record<string, bigint>;
   readonly recovered?: bigint;
 };
+/** Completes a loan order's request, and sends it to the Bank service. */
 export type Booking = (bank: BankCalls, order: Order, ledger: Ledger) => Promise<Outcome>;
 
 export function withOrder(command: Command): Command {
@@ -90,6 +96,10 @@ export function withLoan(
   );
 }
 
+/**
+ * Runs a command that changes a loan: resolves the loan, chooses the order's id unless `--id` is
+ * given, calls `send`, and prints the outcome. `what` names the order in the output.
+ */
 export function book(
   what: string,
   borrower: string,
@@ -102,7 +112,7 @@ export function book(
     const { institution, party } = loan;
     const orderId = givenId ?? institution.clock.newId();
     const failed = (error: unknown): never => {
-      // The server reads after it has booked, so any failure of the call may come after that.
+      // The server reads after it has booked, so the order may be booked whatever the error is.
       if (!(error instanceof ClientError)) throw error;
       const hint = `repeat this command with --id ${formatId(orderId)}`;
       throw new FailedError(error.message, { hint, transferId: orderId, cause: error });

@@ -36,7 +36,7 @@ total cost 24.00, effective yearly rate 12.6825%`,
   );
 });
 
-it('gives minor units as text, at any scale', async () => {
+it('prints minor units as strings, at any scale', async () => {
   const json = await plan(`${LOAN} --principal 1050 --scale 0 --count 1 --json`);
   expect(json).toContain('"schedule":[{"due":"2026-02-28","principal":"1050","interest":"10"}]');
   const nearest = await rowsOf(`${LOAN} --principal 1050 --scale 0 --count 1 --rounding nearest`);

@@ -1,4 +1,5 @@
-// This command needs no cluster, and imports single files so that it starts without the client.
+// `loan plan` needs no cluster. It imports individual files, so that it starts without loading the
+// client.
 
 import type { Command } from 'commander';
 import { formatDay, parseDay } from '../../bank/basics/dates.ts';
@@ -33,7 +34,7 @@ interface PlanFlags extends ScheduleFlags {
 
 const SCALE_MAX = 18;
 
-/** Adds `loan` with this subcommand alone. */
+/** Adds `loan` with only its subcommand `plan`, which avoids loading the other subcommands. */
 export function register(program: Command): void {
   addPlan(program.command('loan'));
 }

@@ -11,7 +11,7 @@ import { formatId } from '../../tools/terminal/parse.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { counted, moneyText } from './institutions.ts';
 
-/** Gives what `loan show --json` has only for an instalment loan. */
+/** Returns the fields of `loan show --json` that are specific to an instalment loan. */
 export function scheduleFacts(schedule: LoanSchedule): object {
   const { agreement, principal, drawn, writtenOffOn, cancelledOn, lateCharges, suspended } =
     schedule;
@@ -105,7 +105,7 @@ export function scheduleLines({ institution }: Loan, schedule: LoanSchedule): st
     ...[amount, paid, waived, refunded].map(money),
   ]);
   const feesHead = ['  charged on', 'fee', 'amount', 'paid', 'waived', 'refunded'];
-  // A reason is the user's text, and comes last.
+  // The reason is free text of any length, so it is the last column.
   const changes = schedule.changes.map(({ id, day, description, amount, reason, isUndone }) => [
     `  ${formatDay(day)}`,
     formatId(id),

@@ -15,7 +15,10 @@ import { kindOf } from './loan-list.ts';
 import { agreementLines, scheduleFacts, scheduleLines } from './loan-schedule.ts';
 import { withFlagName } from './schedule-flags.ts';
 
-/** The pay-off figure, a schedule and its arrears are of `day`. All else is of today. */
+/**
+ * Prints a loan. The pay-off amount, and an instalment loan's schedule and arrears, are as of `day`
+ * (undefined means today). Everything else is as of today.
+ */
 export async function showLoan(
   loan: Loan,
   day: Day | undefined,

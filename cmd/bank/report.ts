@@ -32,7 +32,7 @@ interface PeriodFlags extends InstitutionFlags {
   readonly to?: string;
 }
 
-/** A text stands alone on its line, and a label has an amount in the column to its right. */
+/** A line of a financial report: plain text, or a label with an amount in minor units. */
 type Row = string | readonly [label: string, amount: bigint];
 
 export function register(program: Command): void {
@@ -120,7 +120,10 @@ function profitRows({ from, to, income, expenses, result, unclassified }: Profit
   ];
 }
 
-/** A section without a total is left out if it is empty. */
+/**
+ * Returns the rows of one section of a financial report. Without `totalLabel` it has no total row,
+ * and is omitted if empty.
+ */
 function sectionRows(title: string, { lines, total }: ReportSection, totalLabel?: string): Row[] {
   const rows = lines.map(
     ({ code, name, amount }): Row => [`  ${`${code ?? ''}`.padEnd(5)}  ${name}`, amount],

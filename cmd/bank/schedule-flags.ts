@@ -1,4 +1,5 @@
-// `loan plan` and `loan open` share these options. Nothing here may load the client.
+// The options shared by `loan plan` and `loan open`. This file must not import the client, so that
+// `loan plan` starts fast.
 
 import type { Command } from 'commander';
 import { parseDay } from '../../bank/basics/dates.ts';
@@ -22,7 +23,7 @@ export interface ScheduleFlags {
   readonly sizedOver?: string;
 }
 
-/** Adds the options that say how the principal is spread over the instalments. */
+/** Adds the options that shape a loan's amortization schedule. */
 export function withShape(command: Command): Command {
   return command
     .option('--first-due <date>', 'the first due day (default: one period after the start)')
@@ -70,7 +71,10 @@ export function given(flag: string, text: string | undefined): string {
   throw new MisuseError(`${flag} is missing: a schedule needs --principal, --count and --every`);
 }
 
-/** The bank's messages begin with a field, which is nearly always the name of its option. */
+/**
+ * Rethrows an error. If it is the bank library's rejection of an input, the field name that begins
+ * its message is replaced by the matching option, such as `rate:` by `--rate:`.
+ */
 export function withFlagName(error: unknown): never {
   if (
     !(error instanceof BankError) ||

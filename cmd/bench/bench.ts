@@ -71,7 +71,7 @@ const transfers = preset({
 });
 
 export function register(program: Command): void {
-  // Subcommands such as `failover` and `machine` have options with the same names.
+  // Options must be positional, because subcommands such as `failover` reuse their names.
   const bench = transfers(program).enablePositionalOptions();
   bench.hook('preSubcommand', warnOfEarlyOptions);
   access(bench);
@@ -96,7 +96,10 @@ export function register(program: Command): void {
   years(bench);
 }
 
-/** Release 0.1.0 let these pass, so they are not refused. */
+/**
+ * Warns that options given between `bench` and its subcommand are ignored. They are not an error,
+ * because release 0.1.0 accepted them.
+ */
 function warnOfEarlyOptions(bench: Command, subcommand: Command): void {
   const early = bench.options.filter(
     (option) => bench.getOptionValueSource(option.attributeName()) === 'cli',

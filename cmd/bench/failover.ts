@@ -26,7 +26,10 @@ interface Flags {
   readonly json?: true;
 }
 
-/** A client asks each unit this many times a second, as long as that stays within RATE_MAX. */
+/**
+ * Default transfers per second from each client to each unit. A client's default total is capped at
+ * RATE_MAX.
+ */
 const ASKS_PER_UNIT = 50;
 const RATE_MAX = 500;
 

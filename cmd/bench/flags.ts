@@ -5,20 +5,28 @@ import { type Command, Option } from 'commander';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseShare, parseWhole } from '../../tools/terminal/parse.ts';
 
-/** Declares a flag of a bench and reads its value, so that help, default and range stand together. */
+/**
+ * A benchmark's command-line flag: `add` declares it on a command, and `read` parses its value.
+ * This keeps help text, default and range in one place.
+ */
 export interface Flag<T> {
   readonly add: (command: Command) => unknown;
   readonly read: (command: Command) => T;
 }
 
-/** The flags of a bench in the order of its help, by the name of the option that each one sets. */
+/**
+ * A benchmark's flags, keyed by the option that each sets. The key order is the order in the help.
+ */
 export type Flags<Values> = { readonly [Name in keyof Values]: Flag<Values[Name]> };
 
-/** A flag without a default is null when it is left out. */
+/** A flag's default value. Null means none: the flag then reads as null when it is omitted. */
 type Default = string | number | null;
 type Value<T, D extends Default> = D extends null ? T | null : T;
 
-/** Help names a default that depends on the machine by the words of `shown`. */
+/**
+ * Defines a benchmark flag that takes a value. `shown` replaces `fallback` in the help, for a
+ * default that depends on the machine.
+ */
 export function flag<T, D extends Default>(
   usage: string,
   help: string,
@@ -37,6 +45,7 @@ export function flag<T, D extends Default>(
   };
 }
 
+/** Defines a benchmark flag that takes an integer from `min` to `max`. */
 export function whole<D extends Default>(
   name: string,
   help: string,
@@ -46,7 +55,9 @@ export function whole<D extends Default>(
   return flag(`${name} <n>`, help, fallback, (_, text) => parseWhole(name, text, max, min));
 }
 
-/** A flag without a value. One that begins with `--no-` is true unless it is given. */
+/**
+ * Defines a boolean benchmark flag. One that begins with `--no-` reads as true unless it is given.
+ */
 export function toggle(name: string, help: string, conflicts: string[] = []): Flag<boolean> {
   const option = new Option(name, help).conflicts(conflicts);
   return {
@@ -67,7 +78,10 @@ const accounts = (
 ): Flag<number> => whole('--accounts', 'how many accounts share the load evenly', fallback, range);
 export const ONE_CORE_ACCOUNTS = accounts(100_000, [100, 50_000_000]);
 export const LOAD = { units: UNITS, accounts: accounts(1_000_000) };
-/** A bench of rights or queues has few accounts, whose cost would only hide what it measures. */
+/**
+ * `--units` and `--accounts` for benchmarks such as those of access control or overload. They
+ * default to few accounts, because the cost of many would mask what is measured.
+ */
 export const SMALL_LOAD = { units: UNITS, accounts: accounts(10_000) };
 export const CROSSINGS = flag(
   '--crossings <share>',
@@ -92,11 +106,14 @@ export const FOLDER = {
 };
 export const PAGE = flag('--report <file>', 'write an HTML report with charts', null, writable);
 
-/** Refuses before the bench runs a file that could not be written after it. */
+/**
+ * Returns `file`, or throws `MisuseError` if it is a folder or its parent is not writable, so that
+ * a benchmark fails before it runs and not after.
+ */
 function writable(name: string, file: string): string {
   const folder = dirname(file);
   try {
-    // With the slash a file is refused in the place of a folder.
+    // The trailing slash makes this fail if `folder` is a file.
     accessSync(`${folder}/`, constants.W_OK);
   } catch (cause) {
     throw new MisuseError(`${name}: can't write into '${folder}', name another folder`, { cause });
@@ -106,7 +123,10 @@ function writable(name: string, file: string): string {
   return file;
 }
 
-/** Gives the entry point of another checkout. */
+/**
+ * Returns the path of cmd/main.ts in another Evenkeel checkout, for the flag `name`. Throws
+ * `MisuseError` if there is none.
+ */
 export function mainIn(name: string, folder: string): string {
   const main = resolve(folder, 'cmd/main.ts');
   if (existsSync(main)) return main;

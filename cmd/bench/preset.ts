@@ -9,29 +9,35 @@ import { withProgress } from '../../tools/terminal/progress.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
 import { type Flag, type Flags, FOLDER, JSON_LINE } from './flags.ts';
 
-/** Every bench on servers gets these options. */
+/** The options passed to every benchmark that starts servers, in addition to its own flags. */
 interface Common extends Omit<OnClusterOptions, 'units'> {
-  /** This command runs `evenkeel`. */
+  /** The program and leading arguments that run `evenkeel` as a child process. */
   readonly evenkeel: readonly string[];
 }
 
-/** A bench as a command. */
+/** The definition of a benchmark command: its flags, how to run it and how to print its report. */
 interface Preset<Values, Given, Report> {
   readonly name: string;
-  /** `--json`, and `--data` if there are servers, come last unless they have a place among these. */
+  /**
+   * The benchmark's own flags. `--json`, and `--data` if it starts servers, are added after them,
+   * unless they are listed here.
+   */
   readonly flags: Flags<Values>;
   readonly run: (options: NoInfer<Values> & Given) => Report | Promise<Report>;
-  /** Makes the text that is printed without `--json`. */
+  /** Formats the report for output without `--json`. */
   readonly describe: (report: Report, values: NoInfer<Values>) => string;
-  /** The command exits with 1 if this is false. */
+  /** Whether the run passed its checks. If not, the command exits with 1. */
   readonly isOk?: (report: NoInfer<Report>) => boolean;
-  /** Runs once the report is printed. */
+  /** Called after the report is printed, for example to write an HTML page. */
   readonly after?: (report: NoInfer<Report>, values: NoInfer<Values>) => void;
 }
 
 type Register = (parent: Command) => Command;
 
-/** Makes the command of a bench that starts servers, in a folder that is removed afterwards. */
+/**
+ * Defines the command for a benchmark that starts servers. Their data goes into a temporary folder,
+ * which is removed afterwards.
+ */
 export function preset<Values, Report>(bench: Preset<Values, Common, Report>): Register {
   return commandOf(bench, FOLDER, (values) =>
     interruptible(async (interrupted) => {
@@ -54,7 +60,7 @@ export function preset<Values, Report>(bench: Preset<Values, Common, Report>): R
         bench.after?.(report, values);
         if (bench.isOk?.(report) === false) process.exitCode = EXIT_FAILED;
       } catch (error) {
-        // The commands that a bench has started would wait for its servers for ever.
+        // Abort the benchmark's child commands, which would otherwise wait for its servers forever.
         failure.abort(error);
         if (error instanceof RangeError) throw new MisuseError(error.message, { cause: error });
         throw error;
@@ -65,7 +71,7 @@ export function preset<Values, Report>(bench: Preset<Values, Common, Report>): R
   );
 }
 
-/** Makes the command of a bench that runs on this thread, and has nothing to clean up. */
+/** Defines the command for a benchmark that runs on the calling thread, without servers. */
 export function presetOnOneCore<Values, Report>(
   bench: Omit<Preset<Values, Pick<Common, 'progress'>, Report>, 'isOk' | 'after'>,
 ): Register {

@@ -4,7 +4,7 @@ import { addValue } from '../../tools/terminal/parse.ts';
 import { makeCa, makeClient, makeServer } from './make.ts';
 import { show } from './show.ts';
 
-/** Adds `cert`, which works on files alone and asks no server. */
+/** Adds `cert`, which creates and inspects TLS certificate files, without contacting a server. */
 export function register(program: Command): void {
   const cert = program.command('cert');
   withFiles(cert.command('ca'), CA_DAYS)

@@ -38,7 +38,7 @@ interface SignedFlags extends Flags {
 }
 
 export function makeCa(flags: Flags & { readonly name?: string }): void {
-  // While one CA replaces another, messages must tell them apart.
+  // The random suffix distinguishes the old and new CA in messages during a rotation.
   const { name = `Evenkeel CA ${randomBytes(3).toString('hex')}` } = flags;
   checkCommonName(name);
   const files = filesOf(flags.dir, 'ca');
@@ -75,7 +75,7 @@ async function makeSigned(
   const files = filesOf(flags.dir, name);
   if (flags.force !== true) checkAbsent(files, '--force replaces it');
   const ca = await readCa(flags.caDir ?? flags.dir);
-  // A certificate is of no use after the end of its CA, and should not seem so.
+  // Cap the expiry at the CA's, after which the certificate would be useless anyway.
   save(issue(ca, { fromMs, untilMs: Math.min(untilMs, endOf(ca.chain)) }), files, flags);
 }
 
@@ -103,7 +103,10 @@ function checkCommonName(name: string): void {
   if (problem !== null) throw new MisuseError(`a certificate for ${quoted(name)} ${problem}`);
 }
 
-/** A name is any text, and must not lead out of the folder. */
+/**
+ * Returns the paths of the certificate and key for `name`. Unsafe characters become `_`, so that a
+ * name cannot escape `folder`.
+ */
 function filesOf(folder: string, name: string): PairFiles {
   const stem = join(folder, name.replace(/^\.|[^\p{L}\p{N}.@_-]/gu, '_'));
   return { certFile: `${stem}.crt`, keyFile: `${stem}.key` };

@@ -31,7 +31,7 @@ export async function show(file: string, flags: Flags): Promise<void> {
   if (problems.length > 0) process.exitCode = EXIT_FAILED;
 }
 
-/** A file that the command line names can't be used. */
+/** Rethrows an error as `MisuseError`, for an unusable file that was named on the command line. */
 export function asMisuse(cause: Error): never {
   throw new MisuseError(cause.message, { cause });
 }
@@ -55,7 +55,7 @@ async function problemsOf(file: string, chain: Chain, { ca, key }: Flags): Promi
 }
 
 function factsOf(certificate: X509Certificate) {
-  // Node gives no text for a name that is empty.
+  // Node returns undefined for an empty name.
   const oneLine = (name: string | undefined) => (name ?? '').replaceAll('\n', ', ');
   return {
     subject: oneLine(certificate.subject),
@@ -70,7 +70,10 @@ function factsOf(certificate: X509Certificate) {
   };
 }
 
-/** Gives the name for grants, or null if no client can use the certificate. */
+/**
+ * Returns the name under which the certificate's holder is granted roles, such as `cert:cards`, or
+ * null if it is not usable as a client certificate.
+ */
 function callerOf(certificate: X509Certificate): string | null {
   const named = clientNameOf(certificate);
   return !certificate.ca && isFor(certificate, Use.client) && 'name' in named ? named.name : null;

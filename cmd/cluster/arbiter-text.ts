@@ -4,12 +4,18 @@ import { registryViewOf } from '../../tools/cluster/unit-places.ts';
 
 const PROBLEM_CHARS_MAX = 500;
 
-/** The arbiter as all servers that answer see it together. */
+/**
+ * The state of the arbiter (the tie-breaker between 2 cities), merged from all responding servers.
+ * `silent` lists the servers that cannot use it.
+ */
 export interface ArbiterReport extends Omit<ArbiterStatus, 'problem' | 'aloneMs'> {
   readonly silent: readonly { readonly serverId: number; readonly problem: string }[];
 }
 
-/** Gives null if the cluster has no arbiter. */
+/**
+ * Merges the servers' views of the arbiter (the tie-breaker between 2 cities), taking its state
+ * from the newest record. Returns null if the cluster has no arbiter.
+ */
 export function arbiterReport(views: readonly Topology[]): ArbiterReport | null {
   const { arbiter } = registryViewOf(views);
   if (arbiter === undefined) return null;

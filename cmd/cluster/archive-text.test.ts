@@ -8,7 +8,7 @@ function view(serverId: number, epoch: number, deletingUnitIds: number[]): Topol
   return { serverId, units, archive } as unknown as Topology;
 }
 
-it('status tells the newest horizon, and names the servers that have not deleted all', () => {
+it('status shows the newest horizon, and names the servers that are still deleting', () => {
   expect(archiveLines([view(1, 0, [])])).toEqual([]);
   expect(archiveLines([view(1, 2, [])]).join()).toMatch(/^horizon: 1970-01-03T.*and deleted$/);
   expect(archiveLines([view(1, 1, []), view(2, 2, [1]), view(3, 2, [])]).join()).toMatch(

@@ -1,6 +1,9 @@
 import type { Topology } from '../../client/index.ts';
 
-/** Tells the horizon, and how far each server has come with deleting. There is no line without one. */
+/**
+ * Returns the `status` line with the archive horizon and each server's progress in deleting older
+ * rows, or no line if nothing is archived.
+ */
 export function archiveLines(views: readonly Topology[]): string[] {
   const [newest] = views.flatMap(({ archive }) => archive ?? []).sort((a, b) => b.epoch - a.epoch);
   if (!newest?.epoch) return [];

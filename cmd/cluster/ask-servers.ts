@@ -7,11 +7,13 @@ import { withHint } from './hints.ts';
 import { OUTAGE_HINT, reaching } from './reach.ts';
 import { addressesOf } from './servers.ts';
 
+/** How long to retry one server before it is reported as not responding. */
 const ANSWER_MS = 2_000;
 
 /**
- * Asks each server of the flags, and then the other servers that their answers name. Throws
- * `NoServerError` if all of these refuse the connection, and the reason if credentials open none.
+ * Fetches the topology from each configured server, then from any further members that they list,
+ * and returns a response or error per address. Throws `NoServerError` if all configured servers
+ * refuse the connection, and the credential error if all fail and one does so over credentials.
  */
 export async function askAll(flags: ServersFlags): Promise<Answer[]> {
   const addresses = addressesOf(flags);
@@ -23,13 +25,13 @@ export async function askAll(flags: ServersFlags): Promise<Answer[]> {
   return [...answers, ...(await Promise.all(othersIn(answers).map(askOne)))];
 }
 
-/** Gives the addresses of the members that the answers name, and that were not asked. */
+/** Returns the addresses of members that the responses list, but that have not been queried yet. */
 export function othersIn(answers: readonly Answer[]): string[] {
   const named = topologiesOf(answers).flatMap(({ servers }) => servers.map((one) => one.address));
   return [...new Set(named)].filter((other) => !answers.some(({ address }) => address === other));
 }
 
-/** Gives the answers of all servers that answer. Fails only if none does. */
+/** Returns the topology as each responding server sees it. Throws only if no server responds. */
 export async function askViews(flags: ServersFlags): Promise<Topology[]> {
   return viewsOf(await askAll(flags));
 }
@@ -55,6 +57,7 @@ function isAboutCredentials(error: unknown): boolean {
   );
 }
 
+/** Fetches one server's topology. A failed call is returned as an error entry, not thrown. */
 export async function ask(
   address: string,
   flags: ServersFlags,

@@ -60,7 +60,7 @@ test.each([
   expect(servers.map(({ calls }) => calls)).toEqual([1, 1]);
 });
 
-test('the only server is asked three times, and gets a longer --wait for a piece', async () => {
+test('the only server is tried three times, and a longer --wait extends the timeout for a chunk', async () => {
   const stalling = await serverOf('last');
   await expect(pathsFrom([stalling], 600_000)).rejects.toMatchObject({
     facts: { code: 'unavailable' },

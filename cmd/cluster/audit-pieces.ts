@@ -14,17 +14,21 @@ import { addressesOf } from './servers.ts';
 type Ask = (calls: AuditCalls, address: string, signal: AbortSignal) => AsyncGenerator<BundlePart>;
 
 const RETRY_MS = 500;
-/** An export or a backup whose server is lost on the way is begun this often in all. */
+/** Maximum attempts, including the first, at an export or backup whose server fails midstream. */
 const STARTS_MAX = 3;
-/** A server may wait a minute for the signatures of a seal before it gives its first piece. */
+/**
+ * Minimum timeout for the next chunk of an export or backup. It is long because a server may wait a
+ * minute for a seal's signatures before it sends the first chunk.
+ */
 const STALL_MS = 120_000;
 
-/** The server was lost after it had given some pieces. */
+/** The server became unavailable after it had sent some chunks, so the stream must start over. */
 class BrokeOffError extends FailedError {}
 
 /**
- * Gives a function that yields the pieces of an export or a backup, from the first keeper that gives
- * any. A server that was lost in one call comes last in the next, for it may stall at the same place.
+ * Returns a function that streams an audit export or backup from the first server that can supply
+ * it, following redirects to full replicas. A server that failed midstream is tried last on the
+ * next call, because it may stall at the same point.
  */
 export function auditPieces(
   flags: ConnectionFlags,
@@ -41,7 +45,8 @@ async function* piecesOf(
 ): AsyncGenerator<BundlePart> {
   const addresses = addressesOf(flags);
   const credentials = credentialsOf(flags);
-  // The client tells at once, and with advice, if no server is trusted, is of the cluster or takes the credentials.
+  // Probe with the ordinary client, which fails at once and with a hint on an untrusted server, the
+  // wrong cluster or rejected credentials.
   if (credentials.tls !== undefined || credentials.clusterId !== undefined) {
     await withClient(flags, async (client) => {
       await client.topology({ signal: interrupt }).finally(() => interrupt.throwIfAborted());
@@ -51,7 +56,7 @@ async function* piecesOf(
   const signal = AbortSignal.any([interrupt, ending.signal]);
   const calls = new AuditCalls(new UserCalls(credentials, Math.max(STALL_MS, flags.wait.ms)));
   const untilMs = performance.now() + flags.wait.ms;
-  // One server may use up all the time, and the others must still be asked.
+  // Try every server at least once, even if one of them uses up the whole `--wait`.
   const triesMin = addresses.length * (lost.size === 0 ? 1 : 2);
   const begin = async () => {
     for (let tried = 0; ; tried += 1) {
@@ -88,8 +93,8 @@ async function* piecesOf(
 }
 
 /**
- * Does work that reads `auditPieces`, and does it again if their server is lost on the way. Another
- * server's pieces don't continue the first one's.
+ * Runs `work`, which consumes `auditChunks`, and restarts it if the server fails midstream, for up
+ * to 3 attempts. It cannot resume, because another server's chunks don't continue the first's.
  */
 export async function startingOver<T>(progress: Progress, work: () => Promise<T>): Promise<T> {
   for (let starts = 1; ; starts += 1) {
@@ -102,7 +107,9 @@ export async function startingOver<T>(progress: Progress, work: () => Promise<T>
   }
 }
 
-/** The server can't answer just now. Another server may. */
+/**
+ * Whether the server is unavailable or overloaded, so that another server or a retry may succeed.
+ */
 function isPassing(error: unknown): boolean {
   const { code } = error as Partial<CallError>;
   return code === GrpcStatus.unavailable || code === GrpcStatus.resourceExhausted;
@@ -112,7 +119,7 @@ function told(cause: CallError, hasBegun: boolean): FailedError {
   if (cause.code !== GrpcStatus.unavailable) return new FailedError(cause.message, { cause });
   return new (hasBegun ? BrokeOffError : FailedError)(cause.message, {
     cause,
-    // A server that names others begins its text with a code of its own.
+    // A redirect to other servers already has its own error code at the start of its message.
     code: cause.servers === undefined ? 'unavailable' : undefined,
     hint: "'evenkeel status' shows which servers answer",
   });

@@ -1,4 +1,5 @@
-// Commands give their orders to the service Bank, which checks and logs them. They read with the library.
+// Support for calls to the Bank service. Commands send changes through that service, which
+// authorizes and logs them, and read with the bank library directly.
 
 import { type Day, formatDay } from '../../bank/basics/dates.ts';
 import { BankError, ownField, renamed } from '../../bank/basics/error.ts';
@@ -7,7 +8,10 @@ import { type BankResponse, ClientError, type Identity, type Role } from '../../
 
 type Answer = Pick<BankResponse<'draw'>, 'status' | 'message' | 'ok'>;
 
-/** Gives the answer of a call that was done. Otherwise throws the error that the library had in the server. */
+/**
+ * Awaits a Bank service call, and returns its response if `ok`. Otherwise throws the rejection as a
+ * `BankError`, with the field in its message named as the bank library names it.
+ */
 export async function done<Response extends Answer>(call: Promise<Response>): Promise<Response> {
   const answer = await call.catch((error: unknown) => {
     if (!(error instanceof ClientError) || error.code !== 'invalid_argument') throw error;
@@ -31,7 +35,10 @@ export function rateField(rate: number | undefined): string | undefined {
   return rate === undefined ? undefined : formatRate(rate);
 }
 
-/** True if the caller has the role for all codes of the ledger. */
+/**
+ * Whether the caller has `role` for all account codes of the ledger. Always true while access
+ * control is off.
+ */
 export function holds({ inForce, grants }: Identity, role: Role, ledger: number): boolean {
   return (
     !inForce ||

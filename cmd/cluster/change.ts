@@ -6,18 +6,22 @@ import { parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
 
-/** A server that gets a unit may have to copy its whole books. */
+/** Default `--timeout` for changes that may send a snapshot of a unit's whole books to a server. */
 export const COPY_TIMEOUT_SECONDS = '3600';
 
 /**
- * The flags of a command that changes the cluster. The answer comes at once, and the effects take
- * their time.
+ * Flags of a command that changes the cluster. The change is accepted at once but takes effect
+ * gradually, so the command waits up to `timeout` seconds for it, unless `background` is set.
  */
 export interface ChangeFlags extends ConnectionFlags {
   readonly timeout: string;
   readonly background?: true;
 }
 
+/**
+ * Adds the connection options, `--background` and `--timeout`. `until` completes the help text "do
+ * not wait until".
+ */
 export function withChange(
   command: Command,
   until: string,
@@ -28,7 +32,7 @@ export function withChange(
     withConnection(command, waitSeconds)
       .option('--background', `do not wait until ${until}`)
       .option('--timeout <seconds>', 'how long to wait for the change to finish', timeoutSeconds)
-      // A wrong value must be refused before anything is changed.
+      // Validate `--timeout` before anything is changed.
       .hook('preAction', () => void timeoutMs(command.opts<ChangeFlags>()))
   );
 }
@@ -41,7 +45,10 @@ export function parseServerId(what: string, text: string): number {
   return parseWhole(what, text, SERVER_ID_MAX, 1);
 }
 
-/** Runs a command that changes the layout. The first release knows none of its calls. */
+/**
+ * Like `withClient`, but reports an `unimplemented` error as `release_too_old`. For commands such
+ * as those that change zones or unit placement, whose calls the first release does not have.
+ */
 export function changingLayout(
   flags: ConnectionFlags,
   change: (client: EvenkeelClient) => Promise<void>,
@@ -55,6 +62,7 @@ export function changingLayout(
   });
 }
 
+/** Prints a command's result: `json` with `--json`, and otherwise `text`. */
 export function report(flags: ConnectionFlags, json: object, text: string): void {
   console.log(flags.json ? toJson(json) : text);
 }

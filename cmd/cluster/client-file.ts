@@ -4,10 +4,13 @@ import type * as Zod from 'zod';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 
-/** zod has a hundred modules, so only a command that is given such a file loads it. */
+/** Loads zod on demand. It has about 100 modules, and is needed here only to read a client file. */
 const loadZod = () => createRequire(import.meta.url)('zod') as typeof Zod;
 
-/** Paths count from the file's own folder, so that it can be handed on with its certificates. */
+/**
+ * Returns the client file's schema. Paths are resolved against `folder`, the file's own, so that it
+ * can be moved together with its certificates.
+ */
 function schemaIn(folder: string) {
   const z = loadZod();
   const file = z
@@ -27,7 +30,7 @@ function schemaIn(folder: string) {
   });
 }
 
-/** What a client has to know of its cluster, in the file that EVENKEEL_CLIENT names. */
+/** A client's connection settings, from the JSON file that EVENKEEL_CLIENT names. */
 export type ClientFile = Zod.infer<ReturnType<typeof schemaIn>>;
 
 export function readClientFile(file: string): ClientFile {
@@ -44,10 +47,13 @@ export function readClientFile(file: string): ClientFile {
   return parsed.data;
 }
 
-/** `up` writes this file into its folder. It names the cluster, so that any other refuses its user. */
+/**
+ * Name of the client file that `evenkeel up` writes into its data folder. It contains the cluster
+ * id, so that commands which use it cannot act on another cluster.
+ */
 export const LOCAL_CLIENT_FILE = 'client.json';
 
-/** Gives the line that points a shell's commands at the cluster of `up` in this folder. */
+/** Returns a shell line that points later commands at the `evenkeel up` cluster in `folder`. */
 export function switchLine(folder: string): string {
   const file = resolve(folder, LOCAL_CLIENT_FILE).replaceAll("'", "'\\''");
   return `unset EVENKEEL_SERVERS; export EVENKEEL_CLIENT='${file}'`;

@@ -7,10 +7,10 @@ import { withOutage } from './outage.ts';
 import { reaching, type Wait } from './reach.ts';
 import { addressesOf } from './servers.ts';
 
-/** A person waits this long for a cluster that doesn't answer. */
+/** Default `--wait`: how long a command retries against a cluster that does not respond. */
 const DEFAULT_WAIT_SECONDS = 10;
 
-/** The heading in help of the options that all commands with a cluster share. */
+/** Heading in `--help` for the options shared by all commands that connect to a cluster. */
 export const CONNECTION_OPTIONS = 'Connection options:';
 
 export interface ServersFlags extends CredentialFlags {
@@ -22,7 +22,7 @@ export interface ConnectionFlags extends ServersFlags {
   readonly wait: Wait;
 }
 
-/** Adds the options of every command that talks to a running cluster. */
+/** Adds `--servers`, the credential options and `--json`, for a command that contacts a cluster. */
 export function withServers(command: Command): Command {
   command.option('--json', 'print JSON');
   const servers = new Option(
@@ -33,7 +33,7 @@ export function withServers(command: Command): Command {
   return withCredentials(command).optionsGroup('Options:');
 }
 
-/** Adds the options of commands that try again until they are answered. */
+/** Adds the options of `withServers`, plus `--wait`, for a command that retries its requests. */
 export function withConnection(command: Command, waitSeconds = DEFAULT_WAIT_SECONDS): Command {
   const wait: Wait = { ms: waitSeconds * 1_000, isGiven: false };
   return withServers(command).addOption(
@@ -51,6 +51,10 @@ function parseWait(text: string): Wait {
   return { ms: seconds * 1_000, isGiven: true };
 }
 
+/**
+ * Calls `use` with a client configured from the flags, and closes it afterwards. Errors are
+ * rethrown with a hint, and with a diagnosis if too few servers respond.
+ */
 export async function withClient<T>(
   flags: ConnectionFlags,
   use: (client: EvenkeelClient) => Promise<T>,

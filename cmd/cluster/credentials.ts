@@ -26,8 +26,8 @@ export function withCredentials(command: Command): Command {
 }
 
 /**
- * Takes the flags, and for the rest the file that EVENKEEL_CLIENT names. Any one of them means TLS.
- * Throws `MisuseError` for files that can't be used.
+ * Builds the client's credentials from the flags, falling back to the file that EVENKEEL_CLIENT
+ * names. Any TLS or token setting turns TLS on. Throws `MisuseError` for unusable files.
  */
 export function credentialsOf(
   flags: CredentialFlags,
@@ -36,7 +36,8 @@ export function credentialsOf(
   const file: Partial<ClientFile> = path === '' ? {} : readClientFile(path);
   const cluster = file.clusterId === undefined ? {} : { clusterId: file.clusterId };
   const given = { certFile: flags.tlsCert, keyFile: flags.tlsKey, tokenFile: flags.tokenFile };
-  // The file's token would otherwise name the caller in place of a certificate that was asked for.
+  // Take the identity wholly from the flags or wholly from the file. Otherwise the file's token
+  // would override a certificate given by flag.
   const { certFile, keyFile, tokenFile } = hasAny(given)
     ? given
     : { ...file.tls, tokenFile: file.tokenFile };

@@ -22,12 +22,12 @@ it('names the server that is worst off in each respect, and no older one', () =>
   ]);
 });
 
-it('tells no growth from growth that is not known', () => {
+it('distinguishes zero growth from unknown growth', () => {
   expect(linesOf({})[1]).toContain('no growth in the last 7 days');
   expect(linesOf({ measuredMs: 0 })[1]).toContain('growth is not known yet');
 });
 
-it('says what to do about few days, but not after a few minutes of growth', () => {
+it('gives advice when few days are left, but not after only a few minutes of growth', () => {
   expect(linesOf({ diskDays: 29 })[0]).toContain('; enlarge the disk');
   expect(linesOf({ diskDays: 29, measuredMs: 600_000 })[0]).not.toContain('enlarge');
   expect(linesOf({ memoryDays: 0, measuredMs: 0 })[1]).toMatch(/memory_full.*; add memory/);

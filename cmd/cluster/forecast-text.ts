@@ -4,7 +4,10 @@ import { coloured } from '../../tools/terminal/colour.ts';
 
 const TITLES = ['disk', 'memory', 'a new replica'] as const;
 
-/** Gives a line each for disk, memory and a new replica, of the server that is worst off in it. */
+/**
+ * Returns the capacity forecast of `status`: a line each for disk, memory and the time to build a
+ * new replica, showing the server that is worst off in that respect.
+ */
 export function forecastLines(views: readonly Pick<Topology, 'serverId' | 'forecast'>[]): string[] {
   const servers = views.flatMap(({ serverId, forecast }) =>
     forecast === undefined ? [] : [{ serverId, findings: forecastFindings(forecast) }],

@@ -9,7 +9,7 @@ const HINTS: Readonly<Partial<Record<ClientErrorCode, string>>> = {
   untrusted_server: '--tls-ca and --tls-server-name say which servers to trust',
 };
 
-/** Adds what to do on the command line to an error of the client. */
+/** Wraps a `ClientError` with advice for command-line users, if there is any for its code. */
 export function withHint(error: unknown): unknown {
   if (!(error instanceof ClientError)) return error;
   const hint = HINTS[error.code];

@@ -3,19 +3,22 @@ import { registryViewOf, type UnitPlace, unitPlaces } from '../../tools/cluster/
 import { table } from '../../tools/terminal/show.ts';
 import { type ArbiterReport, arbiterReport, arbiterText, arbiterWarnings } from './arbiter-text.ts';
 
-/** Where units live and what their commits rest on, as `status` and `survive` show it. */
+/**
+ * The placement of units on servers and the commit quorum rule, as `status` and `survive` show
+ * them.
+ */
 export interface LayoutReport {
   readonly survives: Survives;
-  /** This many units commit by the rule already. */
+  /** Number of units that have already switched to the commit rule in `survives`. */
   readonly unitsGoneOver: number;
   readonly arbiter: ArbiterReport | null;
   readonly keepers: readonly number[];
   readonly units: readonly {
     readonly id: number;
-    /** The list is null while the unit is on all servers. */
+    /** Ids of the servers assigned to the unit, or null if it is on all servers. */
     readonly serverIds: readonly number[] | null;
     readonly zones: readonly string[];
-    /** The list is null unless a move is under way. */
+    /** Ids of the servers that the unit will have after its move, or null if it is not moving. */
     readonly movingTo: readonly number[] | null;
   }[];
   readonly warnings: readonly string[];
@@ -49,7 +52,10 @@ export function ruleText({ survives, unitsGoneOver, units, arbiter }: LayoutRepo
   return `survive ${survives}: a commit needs servers of ${needs}; ${unitsGoneOver} of ${units.length} units commit by this rule${arbiter === null ? '' : `\n${arbiterText(arbiter)}`}`;
 }
 
-/** Gives no line for a cluster that has all units on all servers under the default rule. */
+/**
+ * Returns the `status` lines on unit placement and the commit rule. There are none if every unit is
+ * on all servers and the rule is the default, `survive zone`.
+ */
 export function layoutLines(report: LayoutReport): string[] {
   const { units, keepers, survives } = report;
   if (units.every(({ serverIds }) => serverIds === null))
@@ -87,7 +93,10 @@ function cityWarnings(registry: Topology, places: readonly UnitPlace[]): string[
   ];
 }
 
-/** A copy counts while its server is a member and answers. */
+/**
+ * Returns a warning that names the explicitly placed units with too few live replicas. A replica is
+ * live if its server is a member and has responded.
+ */
 function copyWarnings(views: readonly Topology[], places: readonly UnitPlace[]): string[] {
   const { copies, servers: members } = registryViewOf(views);
   const counts = (id: number) =>

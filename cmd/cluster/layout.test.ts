@@ -49,7 +49,7 @@ it('a server without units is healthy while it hears the registry', () => {
   expect(isHealthy(answers(views({}, [1, 2, 3], { registryLeaderServerId: 0 })))).toBe(false);
 });
 
-it('operators are warned of too few copies, and of a rule for cities with two of them', () => {
+it("warns of too few replicas, and of 'survive city' with only two cities", () => {
   const all = views({}, [1, 2, 3]);
   expect(layoutReport(all).warnings).toEqual([]);
   expect(layoutReport(all.slice(0, 3)).warnings).toEqual([]);
@@ -59,7 +59,7 @@ it('operators are warned of too few copies, and of a rule for cities with two of
   );
 });
 
-it('a move is waited for from before the servers hear of it until the old one has left', () => {
+it('a move is awaited from before the servers learn of it until the old replica has left', () => {
   const moves = [{ unitId: 1, fromServerIds: [1, 2, 3], toServerIds: [1, 4, 3] }];
   const left = movesLeft({ moves, keepers: [] }, [1]);
   expect(left(look(views({}, [1, 2, 3])))).not.toBe('');

@@ -49,7 +49,7 @@ export function register(member: Command): void {
 
 async function run(idText: string, given: Flags): Promise<void> {
   const formerId = parseServerId('id', idText);
-  // The other commands of `member` need neither the schema of configurations nor SQLite.
+  // Loaded lazily, because no other `member` command needs the configuration schema or SQLite.
   const { loadConfig } = await import('../../server/system/config/config.ts');
   const config = loadConfig(given.config);
   const flags = { ...given, servers: othersOf(config, given).join() };
@@ -68,7 +68,10 @@ async function run(idText: string, given: Flags): Promise<void> {
   });
 }
 
-/** Whoever answers at the server's own address may know nothing of the cluster yet. */
+/**
+ * Returns the addresses to contact for `member replace`, without that of the server being replaced,
+ * where a new process may run that knows nothing of the cluster yet.
+ */
 function othersOf({ server, servers }: ServerConfig, flags: Flags): string[] {
   const configured = servers.map(({ address }) => address);
   const own = servers.find(({ id }) => id === server)!.address;
@@ -117,6 +120,9 @@ async function start(line: string): Promise<void> {
   );
 }
 
+/**
+ * Describes what remains until server `id` has taken over from `formerId`, or returns '' when done.
+ */
 function copiesLeft(look: Look, formerId: number, id: number): string {
   const own = look.views.find(({ serverId }) => serverId === id);
   const behind = unitsBehind(look, id);

@@ -72,7 +72,10 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
   report(flags, { added: id, zone, voting, standsByIn, serverId: id }, text);
 }
 
-/** Waits until a server that was added has caught up, and tells what it holds. */
+/**
+ * Waits until a newly added server has caught up, unless `--background` is set, and returns a
+ * summary of its replicas.
+ */
 export async function followAddition(
   client: EvenkeelClient,
   id: number,
@@ -95,7 +98,10 @@ async function remove(
   report(flags, { removed: ids, serverIds: ids }, await followRemoval(client, ids, flags));
 }
 
-/** Waits until no unit needs the removed servers, and tells when they may be stopped. */
+/**
+ * Waits until no unit depends on the removed servers, unless `--background` is set, and returns a
+ * line that says when they may be stopped.
+ */
 export async function followRemoval(
   client: EvenkeelClient,
   ids: readonly number[],
@@ -116,7 +122,7 @@ export async function followRemoval(
 
 async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
   const first = await client.topology();
-  // A server knows the voters of its own units alone.
+  // A server knows only its own units' voters, so query all servers unless it has every unit.
   const others = first.units.every(({ hasCopy }) => hasCopy) ? [] : first.servers;
   const answers = await Promise.all(others.map(({ address }) => ask(address, flags)));
   const views = [first, ...topologiesOf(answers)];

@@ -5,7 +5,10 @@ import { ask } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
 import { isSettledIn, type Look, unitsLeft } from './watch-cluster.ts';
 
-/** A server of the first release would write the entry without the name, and the id be spent. */
+/**
+ * Throws `release_too_old` if any responding server is of the first release. Such a server would
+ * register a new member without its certificate name, and the member's id could not be used again.
+ */
 export async function checkAllKnowCertNames(
   client: EvenkeelClient,
   flags: ServersFlags,
@@ -20,14 +23,14 @@ export async function checkAllKnowCertNames(
 }
 
 /**
- * Counts the units that a new server is to hold, and in which it does not vote yet or is too far
- * behind to take a vote over.
+ * Describes what a new server still has to catch up on, or returns '' when it is done. A unit is
+ * outstanding while the server should hold it, but neither votes in it nor is a caught-up standby.
  */
 export function unitsBehind(look: Look, id: number): string {
   const knows = ({ servers }: Look['registry']) => servers.some((server) => server.id === id);
   if (!knows(look.registry)) return 'the registry does not list it yet';
   const own = look.views.find(({ serverId }) => serverId === id);
-  // A server that gets no unit shows by nothing else that it has arrived.
+  // For a server that gets no unit, its own response is the only sign that it has joined.
   const getsNone = look.units.every(({ holders }) => !holders.includes(id));
   if (getsNone && (own === undefined || own.registryLeaderServerId === 0 || !knows(own)))
     return 'it has not heard from the cluster yet: check that it is running at these addresses';
@@ -38,7 +41,10 @@ export function unitsBehind(look: Look, id: number): string {
   });
 }
 
-/** Tells what a new server holds. The text continues a sentence, and is empty if it votes in all units. */
+/**
+ * Summarizes a new server's replicas, as JSON fields and as text to append to a sentence. The text
+ * is empty if the server votes in all units, or if the cluster was not polled (null).
+ */
 export function shareOf(
   look: Look | null,
   id: number,

@@ -17,7 +17,7 @@ test.each([
   [3, [2], /^most servers are gone: only 1 of 3 answers.*server 1, 3/],
   [3, [2, 2], /only 1 of 3 answers/],
   [4, [1, 2], /^half of the servers are gone: only 2 of 4 answer,/],
-])('of %i members, answers of %j are an outage', (members, answering, text) => {
+])('of %i members, responses from %j are an outage', (members, answering, text) => {
   expect(outageText(answersOf(members, answering))).toMatch(text);
 });
 

@@ -6,12 +6,15 @@ import type { ServersFlags } from './connect.ts';
 import { NoServerError, OUTAGE_HINT } from './reach.ts';
 import { addressesOf } from './servers.ts';
 
-/** Says how many servers answer if they are no majority of the members. Otherwise gives null. */
+/**
+ * Describes the outage if the responding servers are not a majority of the members, or else returns
+ * null.
+ */
 export function outageText(answers: readonly Answer[]): string | null {
   const views = topologiesOf(answers);
   if (views.length === 0)
     return `no server answers at ${answers.map(({ address }) => address).join(', ')}`;
-  // Counted by id, because one server may have been asked under two addresses.
+  // Count by id, because one server may have been queried at 2 addresses.
   const members = new Set(views.flatMap(({ servers }) => servers.map(({ id }) => id)));
   const gone = [...members].filter((id) => !views.some(({ serverId }) => serverId === id));
   const left = members.size - gone.length;
@@ -22,8 +25,9 @@ export function outageText(answers: readonly Answer[]): string | null {
 }
 
 /**
- * The client can tell only that its request got no answer. This asks each server who is left, and
- * names that as the cause if they are too few. The error's code and facts stay.
+ * Diagnoses an `unavailable` or `outcome_unknown` error by querying each server. If no majority
+ * responds, returns an error that states this as the cause, with the original code and details.
+ * Otherwise returns `error` unchanged.
  */
 export async function withOutage(error: unknown, flags: ServersFlags): Promise<unknown> {
   const code = clientCodeOf(error);
@@ -36,7 +40,7 @@ export async function withOutage(error: unknown, flags: ServersFlags): Promise<u
   if (outage === null) return error;
   const facts = error instanceof FailedError ? error.facts : {};
   const cause = code === 'unavailable' ? outage : `the request may still take effect; ${outage}`;
-  // The client's own text only lists its failed tries, but that of a command says more.
+  // The client's message only lists failed attempts, so drop it. Keep one that a command wrote.
   const isOwn =
     error instanceof FailedError && error.message !== (error.cause as Error | undefined)?.message;
   const text = isOwn ? [cause, ...error.message.split('\n')].join('\n  ') : cause;

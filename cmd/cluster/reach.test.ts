@@ -19,7 +19,7 @@ async function listening(): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test('work ends at once with what to do if every server refuses the connection', async () => {
+test('work fails at once, with a hint, if every server refuses the connection', async () => {
   const addresses = [await nobody(), await nobody()];
   const end = await reaching(addresses, WAIT, never).catch((error: unknown) => error);
   expect(end).toBeInstanceOf(NoServerError);

@@ -3,15 +3,19 @@ import { connect } from 'node:net';
 import { hostAndPort } from '../../client/connection/address.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 
-/** A command that has heard no server for this long says whom it waits for. */
+/** Time without a sign of life from any server, after which a command prints that it is waiting. */
 const SILENT_MS = 1_500;
 
 export const OUTAGE_HINT =
   'bring the servers back; if you cannot, read docs/operate/troubleshoot.md#most-servers-are-gone';
 
+/** The value of `--wait`: how long a command keeps retrying. */
 export interface Wait {
   readonly ms: number;
-  /** The user has asked for it: servers may yet have to start. */
+  /**
+   * Whether the user gave `--wait`. If so, refused connections are retried too, because the servers
+   * may still be starting.
+   */
   readonly isGiven: boolean;
 }
 
@@ -20,7 +24,7 @@ interface Refusal {
   readonly error: string;
 }
 
-/** Every server refuses the connection, or has no machine that could be found. */
+/** Thrown when no connection can be made to any server: each one refuses it or is unreachable. */
 export class NoServerError extends FailedError {
   readonly refusals: readonly Refusal[];
 
@@ -36,16 +40,17 @@ export class NoServerError extends FailedError {
 }
 
 /**
- * Does `work`, which asks these servers and has a timeout of its own. Throws `NoServerError` as
- * soon as all of them refuse the connection, unless the user has said how long to wait. Tells on
- * stderr whom the work waits for while none of them speaks.
+ * Runs `work`, which has its own timeout, while probing `addresses`. Throws `NoServerError` as soon
+ * as all connections have failed, unless the user gave `--wait`. Prints a notice on stderr if no
+ * server shows a sign of life within 1.5 s.
  */
 export async function reaching<T>(
   addresses: readonly string[],
   wait: Wait | null,
   work: () => Promise<T>,
 ): Promise<T> {
-  // A session doesn't close a socket that is still connecting, which would keep the process alive.
+  // Create the sockets here, because an HTTP/2 session does not close one that is still connecting,
+  // which would keep the process alive.
   const sockets = addresses.map((address) => connect(hostAndPort(address)));
   const greetings = sockets.map((socket) =>
     http2.connect('http://evenkeel', { createConnection: () => socket }),
@@ -54,7 +59,7 @@ export async function reaching<T>(
     const limit = wait === null ? '' : `, for up to ${wait.ms / 1_000} s`;
     console.error(`waiting for an answer from ${addresses.join(', ')}${limit}`);
   }, SILENT_MS);
-  // A server that lives speaks first.
+  // A live HTTP/2 server sends its SETTINGS frame unprompted.
   for (const greeting of greetings) greeting.once('remoteSettings', () => clearTimeout(telling));
   const refused = Promise.all(greetings.map(refusalOf)).then((errors) => {
     throw new NoServerError(addresses.map((address, i) => ({ address, error: errors[i]! })));
@@ -69,7 +74,9 @@ export async function reaching<T>(
   }
 }
 
-/** Gives the reason once there can be no connection. Never settles if there was one. */
+/**
+ * Resolves with the error's code or message if the connection fails. Never settles if it succeeds.
+ */
 function refusalOf(greeting: http2.ClientHttp2Session): Promise<string> {
   return new Promise((resolve) => {
     let isConnected = false;

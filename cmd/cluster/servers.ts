@@ -2,12 +2,12 @@ import { hostAndPort } from '../../client/connection/address.ts';
 import { misuseOnError } from '../../tools/terminal/exit.ts';
 import { readClientFile } from './client-file.ts';
 
-/** `evenkeel up` listens here by default. */
+/** The default addresses of `evenkeel up`. */
 const DEFAULT_SERVERS = ['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403'];
 
 /**
- * Finds the servers to ask: those of the flag, else of EVENKEEL_SERVERS, else of the client file,
- * else `fallback`. An empty variable counts as none.
+ * Returns the server addresses from the first of `--servers`, EVENKEEL_SERVERS, the file named by
+ * EVENKEEL_CLIENT, and `fallback`. An empty variable counts as unset.
  */
 export function addressesOf(
   { servers }: { readonly servers?: string },
@@ -21,7 +21,10 @@ export function addressesOf(
   return fallback;
 }
 
-/** `evenkeel server` takes its setting `servers` from the same variable, as a list of objects. */
+/**
+ * Whether EVENKEEL_SERVERS holds a JSON list of objects. That is the `servers` setting of `evenkeel
+ * server`, which shares the variable, and not a list of addresses.
+ */
 function isServerSetting(text: string): boolean {
   return /^\s*\[\s*\{/.test(text);
 }

@@ -18,11 +18,11 @@ it.each([
     /waits for a leader, and votes for none/,
   ],
   ['that it is the registry', { ...AT, unitId: 0 }, /entries of the registry after 120/],
-])('a replica with a damaged log says %s', (_, recovery, text) => {
+])('a replica with a corrupt log says %s', (_, recovery, text) => {
   expect(recoveryText(recovery)).toMatch(text);
 });
 
-it('an audit log in trouble says whether it lags, or why it stands still', () => {
+it('an audit log with a problem says whether it lags, or why it has stopped', () => {
   expect(auditText({ log: 0, unsignedMs: 7_600, error: '' })).toMatch(
     /^the audit log of epochs has had no checkpoint for 8 s/,
   );
@@ -31,7 +31,7 @@ it('an audit log in trouble says whether it lags, or why it stands still', () =>
   );
 });
 
-it("the ledger's time is told of once it is more ahead than clocks may differ", () => {
+it("the ledger's time is reported once it is further ahead than normal clock skew", () => {
   const server = (serverId: number, ...aheadMs: number[]) => ({
     serverId,
     units: aheadMs.map((timeAheadMs, i) => ({
@@ -45,7 +45,7 @@ it("the ledger's time is told of once it is more ahead than clocks may differ", 
   );
 });
 
-it('servers that know different rules are told apart while an upgrade is under way', () => {
+it('servers are listed by supported cluster version while an upgrade is under way', () => {
   const server = (serverId: number, ruleVersion: number) => ({ serverId, ruleVersion });
   expect(upgradeText([server(1, 3), server(2, 2), server(3, 3)])).toMatch(
     'rules 3: server 1, 3; rules 2: server 2',

@@ -28,7 +28,10 @@ import { layoutLines, layoutReport } from './layout-text.ts';
 import { outageText } from './outage.ts';
 import { NoServerError, OUTAGE_HINT } from './reach.ts';
 
-/** The clock of a healthy server may be behind others by up to this much: docs/operate/troubleshoot.md. */
+/**
+ * `status` warns when the ledger's time is at least this far ahead of a server's clock. Less is
+ * normal clock skew (docs/operate/troubleshoot.md).
+ */
 const AHEAD_MS_MIN = 1_000;
 
 const EXIT_CODES = `
@@ -39,12 +42,12 @@ Exit codes:
      from its leader; an audit log has stopped; or a certificate has expired
   2  wrong usage`;
 
-/** Adds `status`. EXIT_CODES explains its exit codes. */
+/** Adds `status`, which shows every replica and exits with 1 if the cluster is unhealthy. */
 export function register(program: Command): void {
   withServers(program.command('status').addHelpText('after', EXIT_CODES)).action(
     async (flags: ServersFlags) => {
       const answers = await lookPastHandovers(() => askAll(flags)).catch((error: unknown) => {
-        // Scripts read the same JSON whether servers refuse or are silent.
+        // Scripts get the same JSON whether servers refuse the connection or time out.
         if (flags.json && error instanceof NoServerError) return error.refusals;
         throw error;
       });
@@ -61,6 +64,7 @@ export function register(program: Command): void {
   );
 }
 
+/** Formats the output of `status`: a table with a row per replica, then warnings and faults. */
 export function describe(answers: readonly Answer[]): string {
   const rows: string[][] = [
     [
@@ -177,12 +181,15 @@ function promotionLines(views: readonly Topology[]): string[] {
   return [isPromotable || serverId === null ? line : coloured('yellow', line), ...formers];
 }
 
-/** A server that holds no unit has a row all the same. */
+/** Returns the `status` table's row for a server that has no replicas. */
 function emptyRow({ serverId, zone, program }: Extract<Answer, { topology: unknown }>['topology']) {
   return [`${serverId}`, zone, ...new Array<string>(9).fill('-'), program?.version ?? '?'];
 }
 
-/** Names the servers that know no leader of units that have one. */
+/**
+ * Returns a line for each server that knows no leader for units that do have one, which suggests a
+ * network partition.
+ */
 function cutOffTexts(servers: readonly Topology[]): string[] {
   const led = new Set(
     servers.flatMap(({ units }) =>
@@ -200,7 +207,10 @@ function cutOffTexts(servers: readonly Topology[]): string[] {
   });
 }
 
-/** Describes bookings with a time in the future, or gives null if there are none. */
+/**
+ * Returns a warning if some unit's ledger time is 1 s or more ahead of a server's clock, so that
+ * transfers get future timestamps. Otherwise null.
+ */
 export function aheadText(servers: readonly Pick<Topology, 'serverId' | 'units'>[]): string | null {
   const [most] = servers
     .flatMap(({ serverId, units }) =>
@@ -213,8 +223,8 @@ export function aheadText(servers: readonly Pick<Topology, 'serverId' | 'units'>
 }
 
 /**
- * Tells which servers know which rules while they run several releases. Gives null if all know the
- * same.
+ * During a rolling upgrade, returns a line that lists the servers by the highest cluster version
+ * that they support. Returns null if all support the same.
  */
 export function upgradeText(
   servers: readonly Pick<Topology, 'serverId' | 'ruleVersion'>[],
@@ -260,7 +270,10 @@ export function auditText({ log, unsignedMs, error }: TopologyAuditTrouble): str
   return `${what} has had no checkpoint for ${Math.round(unsignedMs / 1_000)} s: servers of two zones have to sign it`;
 }
 
-/** docs/operate/troubleshoot.md says what the operator can do about it. */
+/**
+ * Describes a replica that is recovering the entries lost from its corrupt log. The text continues
+ * "server N". docs/operate/troubleshoot.md says what the operator can do.
+ */
 export function recoveryText(recovery: TopologyRecovery): string {
   const { unitId, lastIndex, heldIndex, goalIndex, leaderServerId } = recovery;
   const what = unitId === 0 ? 'the registry' : `unit ${unitId}`;
@@ -274,7 +287,7 @@ export function recoveryText(recovery: TopologyRecovery): string {
   return `${lacks}; waits for a leader that holds all up to ${heldIndex}`;
 }
 
-/** Gives the highest commit index that any server knows, for each unit. */
+/** Returns, by unit id, the highest commit index that any server reports. */
 function lastCommits(answers: readonly Answer[]): Map<number, number> {
   const last = new Map<number, number>();
   for (const answer of answers) {
@@ -286,7 +299,10 @@ function lastCommits(answers: readonly Answer[]): Map<number, number> {
   return last;
 }
 
-/** An ailment outlasts its cause by a few seconds, so the clock may be right again. */
+/**
+ * Describes why a server is unhealthy; the text continues "server N". A health problem outlasts its
+ * cause by a few seconds, so a clock's error is shown only while it is still too large.
+ */
 export function healthProblemText(ailment: string, clockErrorMs: number): string {
   const off = Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX ? `by ${clockErrorMs} ms` : 'a moment ago';
   const cause = ailment === 'clock off' ? `${ailment} ${off}` : ailment;

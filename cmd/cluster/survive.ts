@@ -15,7 +15,10 @@ import {
 import { layoutReport, ruleText } from './layout-text.ts';
 import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
 
-/** The servers check an arbiter before they answer. */
+/**
+ * Default `--wait` of `survive`. It is long because the servers test a new arbiter (tie-breaker)
+ * bucket before they respond.
+ */
 const WAIT_SECONDS = PROBE_MS_MAX / 1_000 + 20;
 
 interface Flags extends ChangeFlags {
@@ -61,7 +64,7 @@ async function change(
   flags: ChangeFlags,
 ) {
   const dropped = arbiter === undefined ? (await client.topology()).arbiter?.url : undefined;
-  // This comes first, because with four eyes the call ends in an error.
+  // Warn before the call, because under the four-eyes rule it throws `approval_needed`.
   if (dropped !== undefined) console.error(droppingText(dropped, survives));
   await client.survive(survives, { arbiter });
   const last = await followRule(client, survives, flags);
@@ -80,8 +83,8 @@ function droppingText(url: string, survives: Survives): string {
 }
 
 /**
- * Waits until all units commit by the new rule, and an arbiter has recorded that. Gives null if it was
- * told not to wait.
+ * Waits until all units have switched to the commit rule `survives`, and any arbiter (tie-breaker)
+ * has recorded that both cities take part. Returns the final state, or null with `--background`.
  */
 export function followRule(
   client: EvenkeelClient,

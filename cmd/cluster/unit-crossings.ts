@@ -4,7 +4,7 @@ import { formatId, parseDuration, parseWhole } from '../../tools/terminal/parse.
 import { ageText, amountText, table, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';
 
-/** One call lists at most this many crossings. */
+/** Maximum number of cross-unit transfers (crossings) that one call can list. */
 export const CROSSINGS_MAX = 1_000;
 const AGE_MS_MAX = 2 ** 32 - 1;
 
@@ -14,7 +14,10 @@ export interface CrossingFlags extends ConnectionFlags {
   readonly limit: string;
 }
 
-/** Fails if a unit does not answer, after listing the crossings of the others. */
+/**
+ * Runs `unit crossings`: prints the unfinished cross-unit transfers, oldest first. If a unit does
+ * not respond, it still prints those of the other units, and then throws.
+ */
 export async function printCrossings(flags: CrossingFlags): Promise<void> {
   const query = crossingQueryOf(flags);
   await withClient(flags, async (client) => {
@@ -29,7 +32,9 @@ export async function printCrossings(flags: CrossingFlags): Promise<void> {
   });
 }
 
-/** Mistakes in the command line alone are reported before any server is asked. */
+/**
+ * Parses `--older-than` and `--limit`, so that usage errors surface before a server is contacted.
+ */
 export function crossingQueryOf({ olderThan, limit }: Pick<CrossingFlags, 'olderThan' | 'limit'>) {
   const minAgeMs = olderThan === undefined ? 0 : parseDuration('--older-than', olderThan);
   if (minAgeMs > AGE_MS_MAX) throw new MisuseError('--older-than takes at most 1000h');
@@ -44,7 +49,10 @@ export function unitsOf(
   return units.map(({ id }) => id);
 }
 
-/** A script must not take what is hidden for an amount of 0. */
+/**
+ * Formats a cross-unit transfer (crossing) as JSON. If the caller may not read it, its accounts and
+ * amount are null, so that a script cannot mistake them for 0.
+ */
 export function crossingJson(crossing: OpenCrossing): string {
   const unknown = { debitAccountId: null, creditAccountId: null, amount: null };
   return toJson({ ...crossing, ...(crossing.hidden && unknown) });
@@ -78,7 +86,10 @@ export function crossingTable(
   return table([header, ...rows]);
 }
 
-/** Each unit is asked by itself, so that one without a leader doesn't hide the others. */
+/**
+ * Fetches the unfinished cross-unit transfers of `units`, oldest first. Each unit is queried
+ * separately, so that one without a leader only adds a message to `silent`.
+ */
 async function list(
   client: EvenkeelClient,
   units: readonly number[],

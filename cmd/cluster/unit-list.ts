@@ -7,38 +7,44 @@ import type { ListFlags } from '../options/list.ts';
 import { ask, askAll, silentTexts, viewsOf } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
 
-/** Transfers are counted over this time. */
+/** The interval over which `unit list` measures each unit's transfer rate. */
 const COUNT_MS = 1_000;
 
-/** The state of a unit, put together from the answers of all servers. */
+/** One unit's row in `unit list`, merged from the responses of all servers. */
 export interface UnitRow {
   readonly id: number;
-  /** The leader is null if no server knows one. */
+  /** The unit's leader, or null if none is known. */
   readonly leader: { readonly serverId: number; readonly zone: string } | null;
   /**
-   * The other replicas. `behind` counts the entries that a replica has yet to apply, and is null if
-   * its server does not answer.
+   * The replicas other than the leader. `behind` is the number of committed entries that a replica
+   * has yet to apply, or null if its server does not respond.
    */
   readonly replicas: readonly { readonly serverId: number; readonly behind: number | null }[];
-  /** The rate includes refused transfers. It is null if the leader does not answer. */
+  /**
+   * Transfers per second, including refused ones. Null if the leader does not respond, or has just
+   * restarted.
+   */
   readonly transfersPerSecond: number | null;
-  /** Counts the requests that servers hold for the leader. */
+  /** Number of requests, summed over all servers, that await a response from the unit's leader. */
   readonly waiting: number;
   readonly openCrossings: number;
   readonly oldestCrossingAgeMs: number;
-  /** The registry lists these servers. The list is null while the unit is on all servers. */
+  /** Ids of the servers assigned to the unit, or null if it is on all servers. */
   readonly serverIds: readonly number[] | null;
-  /** The unit is limited to these zones, if there are any. */
+  /** The zones to which the unit is restricted. Empty if any zone will do. */
   readonly zones: readonly string[];
-  /** The list is null unless a move is under way. */
+  /** Ids of the servers that the unit will have after its move, or null if it is not moving. */
   readonly movingTo: readonly number[] | null;
 }
 
-/** Fails only if no server answers: people look at this list when a zone is down. */
+/**
+ * Runs `unit list`. It fails only if no server responds, because operators need it when a zone is
+ * down.
+ */
 export async function printUnits(flags: ServersFlags & ListFlags): Promise<void> {
   const all = await askAll(flags);
-  // The first round has waited for silent servers. They are left out of the count, which would
-  // otherwise take as long.
+  // Servers that failed in the first round are not queried again, because their timeouts would
+  // stretch the measurement.
   const again = () =>
     Promise.all(
       all.map(async (answer) => ('error' in answer ? answer : ask(answer.address, flags))),
@@ -51,7 +57,7 @@ export async function printUnits(flags: ServersFlags & ListFlags): Promise<void>
   const silent = answers.filter((answer) => 'error' in answer);
   const silentText = silentTexts(answers);
   const units = unitRows(topologiesOf(before), viewsOf(answers), elapsedMs);
-  // Drills and benchmarks have this name for the rate.
+  // Also under the name that the JSON of drills and benchmarks uses.
   const items = units.map((unit) => ({ ...unit, transfers_per_second: unit.transfersPerSecond }));
   if (flags.jsonl) {
     for (const item of items) console.log(toJson(item));
@@ -60,7 +66,7 @@ export async function printUnits(flags: ServersFlags & ListFlags): Promise<void>
   else console.log([unitTable(units), ...silentText].join('\n'));
 }
 
-/** Puts the rows together from each server's answers at two times. */
+/** Builds a row per unit from 2 samples of the servers' topologies, taken `elapsedMs` apart. */
 export function unitRows(
   before: readonly Topology[],
   now: readonly Topology[],
@@ -78,7 +84,7 @@ export function unitRows(
         const copy = copies.find(({ serverId }) => serverId === server);
         return copy === undefined ? null : commit - copy.unit.appliedIndex;
       };
-      // Servers without a copy hold requests for the leader too.
+      // Servers without a replica of the unit also have requests waiting for its leader.
       const seen = now.flatMap(({ units }) => units.filter((unit) => unit.id === id));
       return {
         id,
@@ -133,7 +139,10 @@ function placeText({ serverIds, zones, movingTo }: UnitRow): string {
   return `${serverIds?.join(' ') ?? 'all'}${moving}${limit}`;
 }
 
-/** A server that was restarted meanwhile counts from 0 again. */
+/**
+ * Returns the transfer rate between 2 samples of a unit's leader. Null if a sample is missing, or
+ * if the counter went down because the server restarted.
+ */
 function perSecond(
   before: TopologyUnit | undefined,
   now: TopologyUnit | undefined,

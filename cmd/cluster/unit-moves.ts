@@ -36,7 +36,7 @@ interface BalanceFlags extends ChangeFlags {
   readonly copies?: '3' | '5';
 }
 
-/** Adds the subcommands of `unit` that change where units live. */
+/** Adds `unit move`, `place`, `balance` and `keepers`, which change the placement of replicas. */
 export function registerMoves(unit: Command): void {
   const moving = (command: Command) =>
     withChange(command, 'the replicas are in place', COPY_TIMEOUT_SECONDS);
@@ -105,7 +105,7 @@ function balance(flags: BalanceFlags): Promise<void> {
     const plan = await client.balanceUnits({ apply: applied, copies });
     const isEven = plan.moves.length === 0;
     if (!flags.json && !isEven) console.log(planText(plan, before));
-    // Moves that were decided earlier are part of an even spread, and are waited for too.
+    // Wait for all units, because the even distribution also depends on moves decided earlier.
     const all = before.units.map(({ id }) => id);
     const done = applied && (await follow(client, flags, 'units move', plan, all));
     const shown = isEven ? 'no unit needs another move' : 'nothing was changed: --apply does it';
@@ -126,7 +126,10 @@ function keepers(one: string, other: string | undefined, flags: ChangeFlags): Pr
   });
 }
 
-/** Waits until the keepers have every unit, and gives a line that says so. */
+/**
+ * Waits until the servers `ids`, just made full replicas, have caught up in every unit, unless
+ * `--background` is set. Returns a line that describes the outcome.
+ */
 export async function followKeepers(
   client: EvenkeelClient,
   ids: readonly number[],
@@ -144,7 +147,9 @@ export async function followKeepers(
   return `${who} ${seen === null ? `${s ? 'is' : 'are'} getting` : `hold${s}`} every unit`;
 }
 
-/** Waits until these units have their servers. Gives false if it was told not to wait. */
+/**
+ * Waits until the units `unitIds` are on their target servers. Returns false with `--background`.
+ */
 async function follow(
   client: EvenkeelClient,
   flags: ChangeFlags,
@@ -156,10 +161,15 @@ async function follow(
   return look !== null;
 }
 
-/** Makes the condition to wait for. It throws if a later decision has sent a unit elsewhere. */
+/**
+ * Returns a condition for `watchCluster` that describes the moves still in progress, or returns ''
+ * once `unitIds` are on their target servers. It throws `move_superseded` if a later change has
+ * placed one of them elsewhere.
+ */
 export function movesLeft({ moves }: LayoutPlan | ApprovedChange, unitIds: readonly number[]) {
   const goals = new Map(moves.map(({ unitId, toServerIds }) => [unitId, toServerIds]));
-  // The servers that answer may not have heard of the decision yet.
+  // The units seen with the new target. Until then, a different target may only mean that the
+  // responding servers have not learned of the change yet.
   const seen = new Set<number>();
   return (look: Look): string => {
     const left = look.units.filter((unit) => {
@@ -181,7 +191,7 @@ function ascending(a: number, b: number): number {
   return a - b;
 }
 
-/** Shows a plan with a row for each unit that changes. */
+/** Formats a placement plan as a table with a row for each unit that changes. */
 function planText({ moves, keepers }: LayoutPlan, { servers }: Pick<Topology, 'servers'>): string {
   const named = (ids: readonly number[]) =>
     ids.map((id) => `${id}:${servers.find((one) => one.id === id)?.zone ?? 'removed'}`).join(' ');

@@ -5,7 +5,10 @@ import { type ConnectionFlags, withClient } from './connect.ts';
 
 const NUMBER_MAX = 2 ** 48 - 1;
 
-/** Prints the party that a customer's number has in a unit, or without a number a random one. */
+/**
+ * Runs `unit party`: prints a party (the high 64 bits of a customer's account ids) that maps to the
+ * given unit. It is derived from the customer's number, or random without one.
+ */
 export async function printParty(
   unitText: string,
   numberText: string | undefined,

@@ -65,7 +65,7 @@ unit  leader  replica:behind  transfers/s  waiting  crossings  oldest
 `);
   });
 
-  it('gives no rate of a leader that was started again meanwhile', () => {
+  it('shows no rate for a leader that restarted meanwhile', () => {
     const of = (transfersLed: number) => [server(1, [{ ...at(1, 9), transfersLed }])];
     expect(unitRows(of(500), of(20), 1_000)[0]!.transfersPerSecond).toBe(null);
   });
@@ -84,7 +84,7 @@ describe('open crossings', () => {
     ageNs: 12_400_000_000n,
   };
 
-  it('are printed with their age, where they stand, and the amount in the form of the ledger', () => {
+  it("are printed with their age, their step, and the amount in the ledger's format", () => {
     const decided = { ...crossing, id: 78n, farUnitId: 2, ledger: 5, step: 'decided' } as const;
     const ledgers = [{ number: 978, currency: 'EUR', scale: 2 }];
     expect(`\n${crossingTable(ledgers, [crossing, { ...decided, ageNs: 3_000_000n }])}\n`).toBe(`

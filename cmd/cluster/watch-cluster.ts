@@ -12,10 +12,15 @@ import { type ChangeFlags, timeoutMs } from './change.ts';
 import { credentialsOf } from './credentials.ts';
 
 const POLL_MS = 200;
-/** A silent server holds up each look for this long. */
+/**
+ * How long to retry one server in each poll. An unresponsive server delays every poll by this time.
+ */
 const ANSWER_MS = 1_000;
 
-/** The cluster as all servers that answer see it together. */
+/**
+ * The result of one poll of the cluster: each responding server's topology (`views`), the most
+ * current of them (`registry`), and each unit's merged placement.
+ */
 export interface Look {
   readonly registry: Topology;
   readonly views: readonly Topology[];
@@ -23,9 +28,9 @@ export interface Look {
 }
 
 /**
- * Watches the cluster until `left` gives an empty text, and shows on stderr what is left to wait
- * for. Fails after `--timeout`, but the change itself goes on. With `--background` it gives null at
- * once.
+ * Polls the cluster until `left` returns '', and returns the last state. Meanwhile shows the text
+ * from `left` as progress on stderr. Throws after `--timeout`, though the change itself continues.
+ * With `--background` it returns null at once.
  */
 export async function watchCluster(
   client: EvenkeelClient,
@@ -74,12 +79,15 @@ async function lookAround(
   const views = answers
     .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
     .filter(({ clusterId }) => clusterId === first.clusterId);
-  // Behind a proxy the servers' own addresses may be out of reach.
+  // Behind a proxy the servers' own addresses may be unreachable.
   if (!views.some(({ serverId }) => serverId === first.serverId)) views.push(first);
   return { registry: registryViewOf(views), views, units: unitPlaces(views) };
 }
 
-/** Counts the units that are left, for a line of progress. The text is empty if there are none. */
+/**
+ * Returns progress text such as "2 of 4 units `how`", counting the units for which `isLeft` holds,
+ * or '' if there are none.
+ */
 export function unitsLeft(
   { units }: Look,
   how: string,

@@ -12,8 +12,8 @@ export function unitsLedIn({ registry, units }: Pick<Look, 'registry' | 'units'>
 }
 
 /**
- * Gives the number of units that the zone leads at least when all leaders are home: those whose
- * list says so, or while no unit has a list its share by weight.
+ * Returns the minimum number of units that the zone leads once every unit has its preferred leader:
+ * by the units' explicit placements or, if none has one, by the zone's leader weight.
  */
 export function homeIn({ registry, units }: Look, zone: string): number {
   const placed = units.filter(({ isPlaced }) => isPlaced);
@@ -28,7 +28,10 @@ export function homeIn({ registry, units }: Look, zone: string): number {
   return total === 0 ? 0 : Math.floor((units.length * own) / total);
 }
 
-/** Counts the units that are yet to be handed over. A server that is away or ails gets none. */
+/**
+ * Describes how many units are still moving or not yet led by their preferred leader, or returns ''
+ * if none. A unit whose preferred leader is down or unhealthy is not waited for, unless it moves.
+ */
 export function handOversLeft(look: Look): string {
   const well = look.views.filter(({ ailment }) => ailment === '').map(({ serverId }) => serverId);
   return unitsLeft(look, 'to hand over', ({ id, isMoving, latest }) => {

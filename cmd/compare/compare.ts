@@ -4,9 +4,12 @@ import { withConnection } from '../cluster/connect.ts';
 import { exitWith } from '../exit-with.ts';
 import type { Flags } from './flags.ts';
 
-/** A scheduler must tell a comparison that could not be made from one that found differences. */
+/**
+ * Exit code for a comparison that could not be completed, so that a scheduler can distinguish it
+ * from one that found differences (1).
+ */
 const EXIT_UNFINISHED = 3;
-/** A long run waits longer for a lost cluster than a person who expects one answer. */
+/** Default `--wait`. A long batch run tolerates a longer outage than an interactive command. */
 const WAIT_SECONDS = 60;
 
 const HELP = `
@@ -97,7 +100,7 @@ export function register(program: Command): void {
     WAIT_SECONDS,
   ).action(async (files: string[], flags: Flags) => {
     try {
-      // No other command needs the parser of CSV.
+      // Loaded lazily, to keep the CSV parser out of other commands.
       const { run } = await import('./run.ts');
       await run(files, flags);
     } catch (error) {

@@ -53,7 +53,7 @@ export function parseDayFlag(text: string): Day {
 export function parseDayEnds({ timeZone, dayEnds }: Pick<Flags, 'timeZone' | 'dayEnds'>): DayEnds {
   const [, hours, minutes, nextDay] = /^(\d\d?):([0-5]\d)(\+1)?$/.exec(dayEnds) ?? [];
   const ofDay = Number(hours) * 60 + Number(minutes);
-  // Whoever types 00:00 means the midnight that ends the day, and not the one that begins it.
+  // 00:00 means the midnight that ends the day, not the one that begins it.
   const end = ofDay + (nextDay !== undefined || ofDay === 0 ? MINUTES_PER_DAY : 0);
   if (!(ofDay <= MINUTES_PER_DAY && end < 2 * MINUTES_PER_DAY)) {
     const forms = "18:00, 24:00, or 02:00+1 for the next day's morning";
@@ -69,7 +69,10 @@ export function parseDayEnds({ timeZone, dayEnds }: Pick<Flags, 'timeZone' | 'da
   }
 }
 
-/** Gives a test for the numbers that `--accounts` names. Without the option all pass it. */
+/**
+ * Parses `--accounts`, such as `1000-1999,5000`, into a predicate on account numbers. Without the
+ * option, every number matches.
+ */
 export function parseAccounts(text: string | undefined): (account: bigint) => boolean {
   if (text === undefined) return () => true;
   const ranges = text.split(',').map((range) => {

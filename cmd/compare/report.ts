@@ -8,7 +8,7 @@ import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
 import type { Flags } from './flags.ts';
 
-/** What a report needs to know of the comparison. */
+/** The inputs of a balance comparison that are needed to format its findings. */
 export interface Context extends Pick<Flags, 'numberIn' | 'code' | 'positive' | 'dayBy'> {
   readonly files: readonly string[];
   readonly ledger: Ledger;
@@ -122,7 +122,9 @@ function placeOf({ file, line }: OldBalance, { files }: Context): string {
   return `${files[file]}:${line}`;
 }
 
-/** Writes a finding as one line of JSON, with days as YYYY-MM-DD and the file by its name. */
+/**
+ * Formats a finding as one line of JSON, with days as YYYY-MM-DD and the file's name for its index.
+ */
 export function findingJson(finding: Finding, { files }: Context): string {
   const head = { kind: finding.kind, account: formatId(finding.account) };
   const oldJson = ({ day, balance, file, line }: OldBalance) => ({

@@ -31,7 +31,10 @@ interface Scope {
   readonly progress: Progress;
 }
 
-/** Reads and checks all files, and only then compares and prints. */
+/**
+ * Runs `compare`: reads and validates all CSV files first, then compares their balances with the
+ * ledger and prints each difference.
+ */
 export async function run(files: readonly string[], flags: Flags): Promise<void> {
   const ends = parseDayEnds(flags);
   const isWanted = parseAccounts(flags.accounts);
@@ -40,7 +43,7 @@ export async function run(files: readonly string[], flags: Flags): Promise<void>
   const encoding = parseEncoding(flags.encoding);
   checkColumns(flags);
   const isListedOnly = flags.listedOnly === true;
-  // Findings come on the same terminal, where a live line would run into them.
+  // Plain progress lines, because a redrawn line would garble the findings on the same terminal.
   const progress = new Progress({ plain: true });
   await withClient(flags, async (client) => {
     const ledger = parseLedger(await client.ledgers(), flags.ledger);
@@ -56,7 +59,7 @@ export async function run(files: readonly string[], flags: Flags): Promise<void>
         isByTime: flags.dayBy === 'time',
       });
       progress.step('comparing with the ledger');
-      // A reader that closes the pipe before the verdict must not take that for agreement.
+      // Preset failure, so that a pipe closed before the summary does not exit as agreement.
       process.exitCode = EXIT_FAILED;
       await printing(async (signal) => {
         const print = (text: string) => printLine(text, signal);
@@ -93,7 +96,8 @@ async function fill(
   let rows = 0;
   progress.step("reading the old core's balances");
   const notes = await readBalances(files, form, (old) => {
-    // Where transfers name their day, the old core may close it before the clock does.
+    // Only when days are cut by time. If transfers carry their day, the old system may close it
+    // early.
     if (old.day >= today && isByTime) {
       const problem = `the day ${dayText(old.day)} lasts until ${timeText(ends.endOf(old.day))}`;
       const todo = 'compare it afterwards, or check --day-ends and --time-zone';
@@ -105,7 +109,7 @@ async function fill(
     if (rows % PROGRESS_EVERY === 0) progress.update(`read ${rows} balances`);
   });
   for (const note of notes) progress.note(note);
-  // An export that has failed must never pass for a day on which all was well.
+  // An empty file may be a failed export, and must not pass as a day without differences.
   const empty = files[rowsOf.indexOf(0)];
   if (empty !== undefined)
     throw new FileError(empty, null, `has no balance in ${form.ledger.currency}`);

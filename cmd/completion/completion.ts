@@ -8,7 +8,10 @@ Add to the file that your shell reads when it starts:
   zsh   eval "$(evenkeel completion zsh)"       (after compinit)
   fish  evenkeel completion fish | source`;
 
-/** Adds `completion`. Scripts hold all words, so that no Tab waits for this program to start. */
+/**
+ * Adds `completion`, which prints a shell completion script. The script embeds every command and
+ * option, so that pressing Tab never has to start this program.
+ */
 export function register(program: Command): void {
   program
     .command('completion')

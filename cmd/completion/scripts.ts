@@ -1,6 +1,9 @@
 import type { Place, Word } from './words.ts';
 
-/** Each script follows the typed words to their place, and offers what that has. */
+/**
+ * Generators of completion scripts, by shell. A script finds the subcommand from the words typed so
+ * far, and offers its subcommands, argument values and options.
+ */
 export const SCRIPTS = { bash, zsh, fish };
 
 function bash(places: readonly Place[]): string {

@@ -6,22 +6,27 @@ export interface Word {
   readonly description: string;
 }
 
-/** What may follow a command or a subcommand. */
+/** The completions that are available after one command or subcommand. */
 export interface Place {
-  /** The words that lead here, such as `evenkeel account create`. */
+  /** The command's full name, such as `evenkeel account create`. */
   readonly path: string;
-  /** Subcommands, or the values of an argument. Where there are none, shells offer files. */
+  /**
+   * The command's subcommands, or the values of its first argument. If empty, shells offer files.
+   */
   readonly words: readonly Word[];
   readonly options: readonly (Word & { readonly takesValue: boolean })[];
 }
 
-/** These arguments are checked by their commands, so that commander knows no choices of them. */
+/**
+ * Argument values to complete, by command, for arguments that the command validates itself, so that
+ * commander has no choices for them.
+ */
 const VALUES: Readonly<Record<string, readonly string[]>> = {
   'evenkeel drill run': DRILLS.map(({ name }) => name),
   'evenkeel drill live': DRILLS.filter(({ notLive }) => notLive === null).map(({ name }) => name),
 };
 
-/** Lists a command and all below it. */
+/** Returns the completions for a command and, recursively, for all its subcommands. */
 export function placesOf(command: Command, path = command.name()): Place[] {
   const values = VALUES[path] ?? command.registeredArguments[0]?.argChoices ?? [];
   const words = [

@@ -20,7 +20,10 @@ interface Flags {
   readonly json?: true;
 }
 
-/** Adds `demo`, which `npm start` runs as well. */
+/**
+ * Adds `demo`, which books sample transactions on a local cluster while one zone is killed and
+ * restarted. `npm start` runs it too.
+ */
 export function register(program: Command): void {
   program
     .command('demo')
@@ -61,7 +64,7 @@ async function demo(flags: Flags, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Tells people what the demo has shown. */
+/** Formats the demo's checks and measurements for people. */
 function reportText(
   report: DemoReport,
   expected: Expectation,

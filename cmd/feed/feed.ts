@@ -18,12 +18,20 @@ interface Flags extends ConnectionFlags, TargetFlags {
   readonly acceptLost?: readonly string[];
 }
 
-/** The sockets of a target that hangs must not keep the process alive for longer than this. */
+/**
+ * Grace period after the feed ends. Then the process exits, even if a hung target's sockets are
+ * open.
+ */
 const LINGER_MS = 2_000;
 
-/** Such a name can stand as it is in the name of a schema, a topic and a file. */
+/**
+ * Valid feed names, which need no escaping in the name of a SQL schema, a Kafka topic or a file.
+ */
 const NAME = /^[a-z][a-z0-9_]{0,39}$/;
-/** A target keeps its beginning for good, so a mistyped year would leave it empty, with no lag. */
+/**
+ * How far in the future `--from` may be. A target keeps its start time forever, so a mistyped year
+ * would leave it empty while it reports no lag.
+ */
 const AHEAD_DAYS_MAX = 31;
 const MS_PER_DAY = 86_400_000;
 
@@ -73,7 +81,7 @@ async function feed(address: string, flags: Flags): Promise<void> {
   const notes = flags.notes === true;
   const open = await prepareTarget(address, flags);
   const { runFeed } = await import('./run.ts');
-  // The user and the parameters of an address may hold a password.
+  // Strip the user info and query from a URL, because they may contain a password.
   const place = address.includes('://')
     ? address.replace(/(?<=:\/\/)[^?]*@|\?.*/gs, '')
     : resolve(address);
@@ -91,7 +99,10 @@ async function feed(address: string, flags: Flags): Promise<void> {
   );
 }
 
-/** Checks the flags that all targets share, and gives the time after which a new one begins. */
+/**
+ * Validates the flags common to all feed targets. Returns the timestamp, in nanoseconds, after
+ * which a new target's events begin.
+ */
 function checkFlags({ name, from, metricsListen }: Flags): { readonly after: bigint } {
   if (!NAME.test(name)) {
     throw new MisuseError(
@@ -110,7 +121,10 @@ function addFormerCluster(id: string, before: readonly string[] = []): string[] 
   throw new MisuseError(`--accept-lost takes the id of a former cluster, got '${id}'`);
 }
 
-/** Commander's own refusal would repeat the arguments, and with them a password in the address. */
+/**
+ * Throws `MisuseError` unless there is exactly 1 argument. Commander's own check would echo the
+ * arguments, including any password in the address.
+ */
 function checkOneTarget(args: readonly string[]): void {
   if (args.length === 1) return;
   throw new MisuseError(

@@ -7,14 +7,14 @@ export function preparePostgres(
   address: string,
   { passwordFile }: { readonly passwordFile?: string },
 ): OpenTarget {
-  // A password with / ? or # would be taken for a host and a database, and shown in their errors.
+  // A password containing / ? or # would be parsed as host and database, and leak into errors.
   if (/^\w+:\/\/[^/?#]*[/?#].*@/s.test(address)) {
     throw new MisuseError(
       'the address is not of the form postgres://USER@HOST:PORT/DATABASE: write @ / ? and # in a name as %40 %2F %3F and %23, and give the password by --password-file or PGPASSWORD',
     );
   }
   const password = passwordFile === undefined ? undefined : () => passwordIn(passwordFile);
-  // A wrong file is told at once.
+  // Read the file once now, to fail early.
   password?.();
   const told = new Set<string>();
   const onWarning = (text: string) => {

@@ -14,10 +14,13 @@ interface Display {
 }
 
 const SHOW_MS = 1_000;
-/** A trouble that lasts is told again after this time. */
+/** Minimum interval between messages about a persistent failure of the target or the cluster. */
 const REPEAT_MS = 60_000;
 
-/** Runs a feed until it ends or is interrupted, and tells people and programs how it goes. */
+/**
+ * Runs an event feed until it ends or is interrupted. Shows progress, serves metrics if requested,
+ * and reports its position to the cluster, so that archiving waits for it.
+ */
 export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display): Promise<void> {
   return interruptible(async (signal) => {
     const progress = new Progress();
@@ -37,7 +40,7 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
       reports.keepUp(feed.storedBeforeMs);
       const { status } = feed;
       const { events, lagSeconds } = summaryOf(status);
-      // A target that gathers for minutes stores in leaps, so the rate is that of reading.
+      // Show the rate of reading, because a target that buffers for minutes stores in bursts.
       const read = events + status.waitingEvents;
       const rate = Math.round((Math.max(0, read - before) * 1_000) / SHOW_MS);
       before = read;
@@ -47,7 +50,7 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
     try {
       const hasCaughtUp = await feed.run(signal);
       await reports.send(feed.storedBeforeMs, signal.aborted ? SHOW_MS : undefined);
-      // A job that was to catch up must not seem to have done so.
+      // An `--until now` run that was interrupted before it caught up must not exit with success.
       if (options.endsCaughtUp && !hasCaughtUp) signal.throwIfAborted();
       progress.stop();
       printEnd(
@@ -94,7 +97,10 @@ function teller(progress: Progress, asked: bigint, display: Display): (event: Fe
   };
 }
 
-/** A connection that was tried at several addresses has no message of its own. */
+/**
+ * Returns an error's message. For an `AggregateError` without one, as from a connection tried at
+ * several addresses, it uses the first inner error.
+ */
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError && error.message === '') return reasonOf(error.errors[0]);
   return error instanceof Error ? error.message : String(error);

@@ -8,7 +8,7 @@ import { prepareTarget } from './targets.ts';
 const prepare = async (address: string, gather = '5m') => prepareTarget(address, { gather });
 
 test.each(['./lake', '/srv/lake', 'lakes/retail', './a@b:c', 's3://lake/retail'])(
-  '%s is a place for files',
+  '%s is a location for files',
   async (address) => {
     await expect(prepare(address, '24h')).resolves.toBeTypeOf('function');
   },
@@ -26,12 +26,12 @@ test.each([
   });
 });
 
-test('a place on a volume that is missing is not made', async () => {
+test('a folder on a missing volume is not created', async () => {
   const address = join(tmpdir(), randomUUID(), 'lake');
   const source = { clusterId: 'ours', feedName: 'evenkeel', after: 0n } as Source;
   await expect((await prepare(address))(source)).rejects.toMatchObject({ code: 'unknown_target' });
 });
 
-test('events gather for a day at most', async () => {
+test('events are buffered for a day at most', async () => {
   await expect(prepare('./lake', '1000h')).rejects.toThrow(/^--gather takes 24h at most/);
 });

@@ -4,27 +4,31 @@ import type { OpenTarget } from '../../tools/feed/target.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration } from '../../tools/terminal/parse.ts';
 
-/** The flags that belong to one kind of target. */
+/** Flags of `feed` that apply only to some kinds of target. */
 export interface TargetFlags {
   readonly passwordFile?: string;
   readonly gather?: string;
 }
 
 interface Kind {
-  /** The help shows this form of the address, and what the target is. */
+  /** The address syntax, as shown in the help. */
   readonly form: string;
+  /** What the feed writes to such a target, as shown in the help. */
   readonly what: string;
   readonly matches: RegExp;
-  /** Adds the flags of this kind to the command. */
+  /** Adds this kind of target's flags to the `feed` command. */
   readonly addFlags: (command: Command) => void;
   /**
-   * Checks address and flags, and throws `MisuseError`; it opens nothing yet. The target's library
-   * is imported here, so that no other command loads it.
+   * Validates the address and flags, throwing `MisuseError`, and returns a function that opens the
+   * target. It imports the target's library lazily, so that no other command loads it.
    */
   readonly prepare: (address: string, flags: TargetFlags) => Promise<OpenTarget>;
 }
 
-/** A file holds one day, so a longer wait would not make it larger. */
+/**
+ * Maximum `--gather`, the time for which events are buffered. A Parquet file holds only one day, so
+ * a longer wait would not make it larger.
+ */
 const GATHER_MS_MAX = 86_400_000;
 
 const KINDS: readonly Kind[] = [
@@ -54,7 +58,7 @@ const KINDS: readonly Kind[] = [
   {
     form: './FOLDER or s3://BUCKET/PREFIX',
     what: 'Parquet files, in the folder that --name gives there',
-    // A word alone is more likely a mistake than a folder, and `kafka//host` lacks its colon.
+    // Don't match a bare word or `kafka//host`, which are more likely typos than folders.
     matches: /^(\.{0,2}\/|\.{1,2}$|[\w-]+\/(?!\/)[^@:]*$|s3:\/\/[^/@:]+(\/|$))/,
     addFlags: (command) =>
       command.option('--gather <time>', 'how long events may wait for their Parquet file', '5m'),
@@ -75,7 +79,7 @@ export function withTargets(command: Command): Command {
 export function prepareTarget(address: string, flags: TargetFlags): Promise<OpenTarget> {
   const kind = KINDS.find(({ matches }) => matches.test(address));
   if (kind !== undefined) return kind.prepare(address, flags);
-  // The rest of the address may hold a password.
+  // Show only the scheme, because the rest of the address may contain a password.
   const scheme = /^[\w+.-]+:(\/\/)?/.exec(address)?.[0];
   const what = scheme === undefined ? 'this address' : `'${scheme}'`;
   const forms = KINDS.map(({ form }) => form).join(', ');

@@ -1,6 +1,8 @@
 import type { HelpText } from './help.ts';
 
-/** Help for the commands that book and read, and for those of the bank. */
+/**
+ * Help texts of the commands for accounts and transfers, and for loans, deposits and business days.
+ */
 export const BOOKS: Readonly<Record<string, HelpText>> = {
   ledger: [
     'add and list ledgers',

@@ -4,10 +4,13 @@ import { CLUSTER } from './cluster.ts';
 import { RECORDS } from './records.ts';
 import { TRIALS } from './trials.ts';
 
-/** Options are described where they are defined. All else that help says of a command is here. */
+/**
+ * A command's help: one-line summary, description, and examples without the leading `evenkeel`.
+ * Options are described where they are defined.
+ */
 export type HelpText = readonly [summary: string, description: string, ...examples: string[]];
 
-/** The key is the words after `evenkeel`, such as `account create`. */
+/** The help of every command, keyed by the words after `evenkeel`, such as `account create`. */
 export const HELP_TEXTS: Readonly<Record<string, HelpText>> = {
   ...BOOKS,
   ...CLUSTER,
@@ -15,10 +18,10 @@ export const HELP_TEXTS: Readonly<Record<string, HelpText>> = {
   ...TRIALS,
 };
 
-/** Examples are broken before an option where they would be longer than this. */
+/** Line width at which an example in the help is wrapped, before its next option. */
 const LINE_CHARS_MAX = 78;
 
-/** Gives each command below `parent` its summary, description and examples. */
+/** Attaches summary, description and examples to every command below `parent`, recursively. */
 export function addHelpTexts(parent: Command, above: readonly string[] = []): void {
   for (const command of parent.commands) {
     const path = [...above, command.name()];

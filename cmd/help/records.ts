@@ -1,6 +1,9 @@
 import type { HelpText } from './help.ts';
 
-/** Help for the commands of access, audit, backup, feeds and migration. */
+/**
+ * Help texts of the commands for certificates, access control, audit, backup and recovery, feeds
+ * and migration.
+ */
 export const RECORDS: Readonly<Record<string, HelpText>> = {
   cert: [
     'create and inspect TLS certificates',

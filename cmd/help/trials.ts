@@ -1,6 +1,6 @@
 import type { HelpText } from './help.ts';
 
-/** Help for drills and benchmarks. */
+/** Help texts of `drill` (failure rehearsals) and `bench`, with their subcommands. */
 export const TRIALS: Readonly<Record<string, HelpText>> = {
   drill: [
     'rehearse failures, simulated or on real processes',

@@ -57,7 +57,7 @@ it('draws an id and a private secret for each cluster, and never writes over the
   expect(read(file)).toBe(secret);
 });
 
-it('gives each machine the unit of deploy/, which starts the configuration that it got', async () => {
+it('gives each machine the systemd unit of deploy/, which starts its configuration', async () => {
   const shipped = new URL('../../deploy/systemd/evenkeel.service', import.meta.url);
   await init('usual', '--server a=[::1]');
   expect(read('usual/a-1/evenkeel.service')).toBe(readFileSync(shipped, 'utf8'));
@@ -68,7 +68,7 @@ it('gives each machine the unit of deploy/, which starts the configuration that 
   expect(unit).toContain('\nRequiresMountsFor=/opt/ledger /srv/books\n');
 });
 
-it.each(['data', '/srv/100%', '/srv/../books'])('says that no unit can name %s', async (dir) => {
+it.each(['data', '/srv/100%', '/srv/../books'])('writes no systemd unit for %s', async (dir) => {
   const error = vi.spyOn(console, 'error').mockImplementation(() => {});
   onTestFinished(() => error.mockRestore());
   await init('new', `--server a=[::1] --data-dir ${dir}`);

@@ -33,7 +33,10 @@ interface Flags extends LayoutFlags {
 type Asked = 'server' | 'administrator';
 type GivenFlags = Omit<Flags, Asked> & Partial<Pick<Flags, Asked>>;
 
-/** Adds `init`, which writes files and asks no machine. */
+/**
+ * Adds `init`, which writes a new cluster's configuration and certificates, without contacting any
+ * machine.
+ */
 export function register(program: Command): void {
   const command = program
     .command('init <folder>')
@@ -93,7 +96,7 @@ async function completed(given: GivenFlags, hasUnits: boolean): Promise<Flags> {
   }
   const check = (places: readonly string[]) =>
     configsOf(newClusterId(), { ...given, server: places, administrator });
-  // A wrong flag is told before the first question, for no answer could mend it.
+  // Validate the flags before the first prompt, because no answer could fix them.
   const { copies: _, ...uncounted } = given;
   configsOf(newClusterId(), { ...uncounted, server: ['zone=localhost'], administrator });
   tokenFilesOf(given);
@@ -112,7 +115,7 @@ function init(folder: string, flags: Flags): void {
   const configs = configsOf(clusterId, flags);
   const servers = serversIn(folder, configs);
   const unit = unitFor(flags.configDir, flags.dataDir);
-  // A terminal may have been asked for long, and a lost secret can't be made again.
+  // Check again: the prompts may have taken long, and an overwritten secret cannot be recovered.
   checkEmpty(folder);
   writeClusterFiles(folder, configs, flags, `${randomBytes(32).toString('hex')}\n`);
   const certsFolder = join(folder, CERTS_FOLDER);
@@ -152,7 +155,10 @@ function checkEmpty(root: string): void {
   }
 }
 
-/** Writes the files of one more server, and prints how to add it to the cluster. */
+/**
+ * Runs `init --join`: writes the files of one more server, and prints the commands that add it to
+ * the cluster.
+ */
 async function initJoiner(root: string, flags: JoinFlags & { json?: true }): Promise<void> {
   const localCerts = existsSync(join(root, CLUSTER_FILE)) ? certsFolderOf(root) : null;
   const model = modelIn(root, localCerts);

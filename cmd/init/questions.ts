@@ -14,21 +14,27 @@ const OPENING = `Name the servers: usually three, each in a zone (a data centre)
 The zones of the first server's city lead. Nothing is written before the last answer.
 `;
 
-/** Asks until `take` accepts an answer. `take` refuses one by throwing `MisuseError`. */
+/** Prompts until `parse` accepts the answer. `parse` rejects one by throwing `MisuseError`. */
 type Ask = <T>(question: string, take: (answer: string) => T) => Promise<T>;
 
+/** The terminal for the interactive prompts of `init`, and what its flags have already decided. */
 export interface Questions {
   readonly input: Readable;
   readonly output: Writable;
-  /** The administrator is asked for only if there is none yet. */
+  /** The values of `--administrator`, or undefined to prompt for one. */
   readonly administrators: readonly string[] | undefined;
-  /** The units are asked for only if no flag has given them. */
+  /** The number of units from the flags, or undefined to prompt for it. */
   readonly units: string | undefined;
-  /** Throws `MisuseError` if these servers make no cluster. */
+  /**
+   * Throws `MisuseError` if the servers, each as `[CITY/]ZONE=HOST[:PORT]`, form no valid cluster.
+   */
   readonly checkCluster: (places: readonly string[]) => void;
 }
 
-/** Gives the answers in the form of the flags `--server`, `--administrator` and `--units`. */
+/**
+ * Prompts for a new cluster's layout, and returns it as values of `--server`, `--administrator` and
+ * `--units`.
+ */
 export async function askForLayout(
   questions: Questions,
 ): Promise<{ server: string[]; administrator: readonly string[]; units: string }> {
@@ -117,7 +123,10 @@ function checkedZone(zone: string): string {
   throw new MisuseError(`a zone's name ${error.issues[0]!.message}`);
 }
 
-/** All zones have a city, or none has: then the city is empty. */
+/**
+ * Prompts for a zone's city, with the previous zone's city as the default. Either all zones have a
+ * city or none has, so if the previous city is '' it returns '' without prompting.
+ */
 async function askForCity(ask: Ask, zone: string, cityBefore?: string): Promise<string> {
   if (cityBefore === '') return '';
   const hint = cityBefore === undefined ? 'if all zones are near each other' : `for ${cityBefore}`;

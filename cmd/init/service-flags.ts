@@ -4,7 +4,10 @@ import { CONSOLE_PORT_OFFSET, HTTP_PORT_OFFSET } from '../../tools/init/configs.
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addAdministrator } from '../access/administrators.ts';
 
-/** Adds the options of `ServiceFlags`. */
+/**
+ * Adds the options that `init` and `restore` share for extra host names, the web console, the HTTP
+ * API and token authentication.
+ */
 export function withServices(command: Command): Command {
   return command
     .option(
@@ -25,12 +28,18 @@ export function withServices(command: Command): Command {
     .option('--allow-id-tokens', 'for a provider whose access tokens look like ID tokens');
 }
 
-/** Takes one more `--administrator`: the name of a certificate that is issued, or that of a token. */
+/**
+ * Parses a repeated `--administrator` of `init` or `restore`, and returns `names` with it appended.
+ * It is either `token:NAME`, or a name for which a certificate will be issued.
+ */
 export function addFounder(text: string, names: readonly string[] = []): string[] {
   return text.startsWith('token:') ? [...new Set([...names, text])] : addAdministrator(text, names);
 }
 
-/** A name of the form server-1 would let every server speak for that one. */
+/**
+ * Parses a repeated `--host`, which goes into every server's certificate. Rejects names such as
+ * server-1, which would let every server impersonate that one.
+ */
 function addHost(text: string, hosts: readonly string[] = []): string[] {
   if (isCertName(text) && !/^server-\d+$/i.test(text)) return [...hosts, text];
   throw new MisuseError(

@@ -6,10 +6,14 @@ import { ifReadable } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger } from '../../tools/terminal/parse.ts';
 
-// Whatever reads as an id is one, so a claim never changes where a script's money goes. Digits that are
-// also another account's name are refused, and `id:` or `name:` in front says which is meant.
+// Account arguments: an id, or a claimed name such as an IBAN. Text that parses as an id is always
+// an id, so that claiming a name can never redirect a script's money. Digits that are also another
+// account's name in the same ledger are rejected; the prefix `id:` or `name:` disambiguates.
 
-/** An account as it was typed. With an id, `name` has the same digits if they could be a name too. */
+/**
+ * A parsed account argument: an id, or a name such as an IBAN. Both are set if the digits of an id
+ * could also be a name. `field` names the argument in error messages.
+ */
 export type AccountArg = { readonly field: string } & (
   | { readonly id: bigint; readonly name: string | null }
   | { readonly id: null; readonly name: string }
@@ -26,7 +30,10 @@ export function withNameLedger(command: Command): Command {
   );
 }
 
-/** Reads an id up to `max`, an IBAN or an account number, without asking a server. */
+/**
+ * Parses an account argument without contacting a server: an id up to `max`, or a name (an IBAN or
+ * account number). The prefix `id:` or `name:` forces one reading.
+ */
 export function parseAccount(field: string, typed: string, max = 2n ** 128n - 1n): AccountArg {
   const [, prefix = '', text = ''] = /^(id:|name:)?(.*)$/is.exec(typed)!;
   const kind = prefix.toLowerCase();
@@ -39,9 +46,13 @@ export function parseAccount(field: string, typed: string, max = 2n ** 128n - 1n
 }
 
 /**
- * Gives the id of an account that was typed. A name is looked for in `ledger`, a number or the text of
- * a flag, or else in all that the caller may read. `isMeant` says whether the digits of an id stand for
- * this account too. `lookUp` finds names for a caller who may not read their claims.
+ * Resolves an account argument to an id. Throws `account_ambiguous` if its digits are both an id
+ * and the name of another account in the same ledger.
+ *
+ * - `ledger`, a number or a flag's text, limits the search for a name. By default all readable
+ *   ledgers are searched.
+ * - `isMeant` says whether an account with those digits as its name is the intended one anyway.
+ * - `lookUp` replaces the name search, for a caller who may not read name claims.
  */
 export async function accountIdOf(
   client: EvenkeelClient,
@@ -69,7 +80,7 @@ export async function accountIdOf(
     `${field}: ${name} is read as an id, but is also the name of account ${formatId(accountId)} in ledger ${number}`;
   const hint = `write name:${name} for that account, or id:${name} for the id`;
   if (rival !== undefined) throw new FailedError(text(rival), { code: 'account_ambiguous', hint });
-  // A claim in another ledger must not stop the commands of this one.
+  // Only warn, because a name claimed in another ledger must not break commands in this one.
   console.error(`warning: ${text(found[0]!)}; ${hint}`);
   return id;
 }

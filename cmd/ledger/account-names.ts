@@ -29,9 +29,9 @@ export function register(account: Command): void {
   withConnection(withNameLedger(account.command('claim <account> <name...>'))).action(
     (text: string, words: string[], flags: Flags) => {
       const arg = parseAccount('account', text);
-      // An IBAN that is pasted without quotes comes in groups.
+      // An IBAN pasted without quotes arrives as several arguments.
       const name = words.join(' ').replace(/^name:/i, '');
-      // This refuses a bad name before any server is asked. The claim needs it as it was typed.
+      // Only validate, before any server is contacted. The claim needs the name as it was typed.
       parseName('name', name);
       return withClient(flags, (client) => claim(client, arg, name, flags));
     },
@@ -70,7 +70,11 @@ async function claim(
   );
 }
 
-/** The service serves no grant that is limited to some codes, so such a caller books the claim itself. */
+/**
+ * Assigns a name, such as an IBAN, to an account. Uses the Bank service if the caller's grants
+ * cover the whole ledger. The service rejects grants limited to some account codes, so other
+ * callers book the claim directly.
+ */
 async function sendClaim(client: EvenkeelClient, claim: Claim): ReturnType<typeof claimName> {
   const { accountId, name: typed } = claim;
   const [[account], caller] = await Promise.all([
@@ -121,7 +125,10 @@ async function* rowsOf(
     ];
 }
 
-/** Gives the names of the accounts that have any, as far as they can be read. Null is an erased one. */
+/**
+ * Returns the claimed names, such as IBANs, by account id; null is an erased name. Best effort:
+ * accounts are omitted if they have no names, or if the names cannot be read.
+ */
 export async function namesByAccount(
   client: EvenkeelClient,
   accounts: readonly Account[],

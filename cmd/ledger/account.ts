@@ -71,7 +71,10 @@ interface CreateFlags extends ConnectionFlags, UserDataFlags {
   readonly importedAt?: string;
 }
 
-/** Mistakes in the command line alone are reported before any server is asked. */
+/**
+ * Builds the new account, except its ledger, from the command line, so that usage errors surface
+ * before a server is contacted.
+ */
 function accountOf(id: string, flags: CreateFlags) {
   if (flags.debitsMustNotExceedCredits && flags.creditsMustNotExceedDebits) {
     throw new MisuseError(
@@ -165,7 +168,7 @@ function accountText(
   ].join('\n');
 }
 
-/** Names the flags like the options that set them. */
+/** Formats account flags in the kebab case of their command-line options, or as `none`. */
 function flagsText(flags: number): string {
   const names = Object.entries(AccountFlag)
     .filter(([, bit]) => (flags & bit) !== 0)

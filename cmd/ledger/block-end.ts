@@ -13,7 +13,10 @@ const UNIT_SECONDS: Readonly<Record<string, number>> = {
   d: 86_400,
   w: 604_800,
 };
-/** A block ends later than `--until` by the time that its request took, and by skew of clocks. */
+/**
+ * Tolerance between `--until` and the actual expiry of an account block (freeze). They differ by
+ * the request's latency and by clock skew, because the block is sent with a relative timeout.
+ */
 const LATE_NS_MAX = 300n * NS_PER_SECOND;
 
 export interface EndFlags {
@@ -22,8 +25,9 @@ export interface EndFlags {
 }
 
 export interface BlockEnd {
-  /** In seconds; 0 means no end. */
+  /** Duration of the account block (freeze), in seconds. 0 means that it never expires. */
   readonly timeout: number;
+  /** The time given by `--until`, or null without that option. */
   readonly untilNs: bigint | null;
 }
 
@@ -49,7 +53,10 @@ export function parseEnd({ until, for: duration }: EndFlags, nowMs: number): Blo
   return { timeout: checked('--for', seconds), untilNs: null };
 }
 
-/** Counts calendar months in UTC. They end on the last day of a month that lacks today's date. */
+/**
+ * Returns the seconds from now until `months` calendar months later, in UTC. If that month is too
+ * short for today's date, its last day is used.
+ */
 function secondsOfMonths(months: number, nowMs: number): number {
   const now = new Date(nowMs);
   const [year, month, date] = [now.getUTCFullYear(), now.getUTCMonth(), now.getUTCDate()];
@@ -57,13 +64,16 @@ function secondsOfMonths(months: number, nowMs: number): number {
   return (end - Date.UTC(year, month, date)) / 1_000;
 }
 
-/** A bare `m` means minutes here, and months in a loan's `--every`. Gives null for other durations. */
+/**
+ * Returns a warning if `--for` ends in a bare `m`, which means minutes here but months in a loan's
+ * `--every`. Otherwise null.
+ */
 export function minutesWarning({ for: duration }: EndFlags, end: bigint | null): string | null {
   if (end === null || !duration?.endsWith('m')) return null;
   return `warning: --for ${duration} means minutes, so the block ends at ${timeText(end)}; write ${duration}in for minutes, or add a block with --for ${duration}o for months`;
 }
 
-/** Gives the time at which a block expires, or null if it has no end. */
+/** Returns when an account block (freeze) expires, in nanoseconds since 1970, or null for never. */
 export function endOf({
   timestamp,
   timeout,
@@ -71,7 +81,10 @@ export function endOf({
   return timeout === 0 ? null : timestamp + BigInt(timeout) * NS_PER_SECOND;
 }
 
-/** Tells whether a command with this `--until` may have set the block. */
+/**
+ * Whether an existing account block (freeze) expires within 5 minutes of `untilNs`, so that an
+ * earlier attempt with the same `--until` may have created it.
+ */
 export function isEndOf(block: Pick<Transfer, 'timestamp' | 'timeout'>, untilNs: bigint): boolean {
   const end = endOf(block);
   return end !== null && end > untilNs - LATE_NS_MAX && end < untilNs + LATE_NS_MAX;

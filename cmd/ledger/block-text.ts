@@ -6,7 +6,7 @@ export function isBlocked({ flags }: Pick<Account, 'flags'>): boolean {
   return (flags & (debitsBlocked | creditsBlocked | amountBlocked)) !== 0;
 }
 
-/** Completes "the account is". */
+/** Describes an account's blocks (freezes), such as "blocked for debits" or "not blocked". */
 export function blockedText(account: Pick<Account, 'flags'>): string {
   if (!isBlocked(account)) return 'not blocked';
   const sides = [

@@ -74,7 +74,10 @@ export function register(program: Command): void {
   withConnection(asList(withNameLedger(command.command('list <account>')))).action(list);
 }
 
-/** Mistakes in the command line alone are reported before any server is asked. */
+/**
+ * Runs `block add`, which freezes an account's debits, its credits or an amount. Checks the flags
+ * before it contacts a server.
+ */
 async function add(text: string, flags: AddFlags): Promise<void> {
   const { debits, credits, reason, reference } = flags;
   const ofAmount = flags.amount !== undefined;
@@ -97,7 +100,7 @@ async function add(text: string, flags: AddFlags): Promise<void> {
     let order = sides === 'amount' ? blockAmount({ ...asked, amount }) : block({ ...asked, sides });
     let result = await submit(client, order, false);
     if (result.status === 'exists_with_different_timeout' && untilNs !== null) {
-      // An earlier try had more seconds to go until the same time.
+      // A retry computes a shorter timeout for the same `--until`, so resend the original one.
       const [first] = await client.lookupTransfers([blockId]);
       if (first !== undefined && isEndOf(first, untilNs)) {
         order = { ...order, timeout: first.timeout };
@@ -170,7 +173,10 @@ function stoppedText(
   return sides === 'amount' ? amountText({ ledgers }, ledger, amount) : sidesText(sides);
 }
 
-/** The role `compliance` can't read the claims of names, so the servers resolve them for it. */
+/**
+ * Resolves an account argument to its id. The role `compliance` cannot read name claims, so for a
+ * caller with that role the servers resolve the name.
+ */
 async function meantBy(
   client: EvenkeelClient,
   arg: AccountArg,
@@ -204,7 +210,11 @@ async function accountOf(client: EvenkeelClient, accountId: bigint): Promise<Acc
   return account;
 }
 
-/** Creating a spread account needs all units, so the account's own unit is asked first. */
+/**
+ * Creates the ledger's counter-account for blocks (freezes) if it is missing. It is a spread
+ * (sharded) account, whose creation needs all units to be up, so this first checks for it in the
+ * unit of `accountId` alone.
+ */
 async function needBlockAccount(
   client: EvenkeelClient,
   ledger: number,

@@ -11,7 +11,7 @@ export interface FilterFlags extends TimeFlags, UserDataFlags {
   readonly limit: string;
 }
 
-/** Adds the options for a range of time. */
+/** Adds `--from` and `--to`, which select a time range. */
 export function withTimes(command: Command): Command {
   return command
     .option(
@@ -21,7 +21,7 @@ export function withTimes(command: Command): Command {
     .option('--to <time>', 'up to and including this day or time');
 }
 
-/** Adds the options that queries of transfers and of accounts share. */
+/** Adds the options shared by `query transfers` and `query accounts`. */
 export function withFilter(command: Command): Command {
   return withUserData(withTimes(command), 'with this user data')
     .option('--ledger <ledger>', 'only in this ledger, by number or currency')
@@ -49,7 +49,10 @@ export function parseLimit(text: string): number {
   return parseWhole('--limit', text, Number.MAX_SAFE_INTEGER, 1);
 }
 
-/** Yields `limit` rows, and warns if there is another. Ask for `beyond(limit)` of them. */
+/**
+ * Yields at most `limit` rows, and warns if there are more. To detect that, query one extra row,
+ * with `overLimit(limit)` as the query's limit.
+ */
 export async function* upTo<Row>(limit: number, rows: AsyncIterable<Row>): AsyncGenerator<Row> {
   let count = 0;
   for await (const row of rows) {

@@ -45,8 +45,9 @@ export function register(program: Command): void {
 }
 
 /**
- * A ledger can't be changed later, so a code that ISO 4217 doesn't have needs a scale. Without one
- * it is probably mistyped.
+ * Builds and validates a ledger from the arguments of `ledger add`. A code that is not in ISO 4217
+ * needs an explicit scale or currency, because it may be a typo and a ledger cannot be changed
+ * later.
  */
 export function definitionOf(
   number: string,

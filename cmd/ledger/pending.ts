@@ -15,13 +15,16 @@ import type { KindFlags } from './transfer-kind.ts';
 export interface FoundPending {
   readonly pending: PendingTransfer;
   readonly ledger: Ledger;
-  /** A look-up shows one transfer of an id. Sent without its accounts, a post is refused if there are two holds. */
+  /**
+   * Whether to send the post or void with account ids of 0, so that the server refuses it if
+   * several holds share the id. A lookup returns only one of them, which might be the wrong one.
+   */
   readonly omitsAccounts?: boolean;
 }
 
 /**
- * A post or void must name both accounts. They are looked up, unless the flags give them. Wrong
- * flags throw before any server is asked.
+ * Returns a function that finds the accounts and ledger of the pending transfer to post or void:
+ * from `--accounts` and `--ledger`, or else by lookup. Throws at once for invalid flags.
  */
 export function pendingFinder(
   id: bigint,
@@ -48,7 +51,8 @@ async function lookUp(client: EvenkeelClient, id: bigint): Promise<FoundPending>
   const ledger = (await client.ledgers()).find(({ number }) => number === pending.ledger);
   if (ledger === undefined) throw new FailedError(`there is no ledger ${pending.ledger}`);
   const isHold = (pending.flags & TransferFlag.pending) !== 0;
-  // The server needs the accounts to check a limited grant, also that for the balances.
+  // Omit the accounts only with unlimited grants. The server needs them to check a limited grant,
+  // including the reader's grant for the balances in the result.
   const grants = [await grantedIn(client, 'writer', 0), await grantedIn(client, 'reader', 0)];
   return { pending, ledger, omitsAccounts: isHold && grants.every((one) => one === 'all') };
 }

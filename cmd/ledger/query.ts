@@ -71,7 +71,8 @@ async function printTransfers(
     ...transferFilterOf(flags, ledgers),
     ...referenceOf(flags),
   };
-  // People who name no start get what is there. Programs could take that for all there is.
+  // Without `--from`, text output starts after the archive horizon, with a notice. JSON output gets
+  // the error instead, because a program could mistake the rest for the whole history.
   if (query.from === undefined && !flags.json) {
     await client.transferPage({ ...query, reversed: false, limit: 1 }).catch((error: unknown) => {
       if (!(error instanceof ArchivedError) || (query.to ?? error.horizon + 1n) <= error.horizon)
@@ -80,7 +81,7 @@ async function printTransfers(
       console.error(archivedNote(error.horizon));
     });
   }
-  // Whatever has a reference has a note.
+  // Every transfer that matches a reference has a note, so fetch the notes in the same query.
   const notes = query.reference !== undefined;
   const rows = upTo(limit, client.queryTransfers({ ...query, limit: beyond(limit), notes }));
   const transfers = notes
@@ -105,13 +106,13 @@ async function printTransfers(
 
 function referenceOf({ reference }: TransferFlags): Pick<TransferQuery, 'reference'> {
   if (reference === undefined) return {};
-  // An empty one would be no condition, and so find all transfers.
+  // An empty reference would be no condition, and so match all transfers.
   if (noteOf({ reference }) === undefined)
     throw new MisuseError('--reference: it is empty; give the reference to search for');
   return { reference };
 }
 
-/** Gives the conditions that only transfers can meet. */
+/** Parses the filters that apply only to transfers: the amount range and the pending state. */
 export function transferFilterOf(
   { amountMin, amountMax, pendingState, ledger }: TransferFlags,
   ledgers: readonly Ledger[],
@@ -165,7 +166,8 @@ async function printAccounts(
     ...(await unitFilterOf(client, flags)),
   };
   const queried = upTo(limit, client.queryAccounts({ ...query, limit: beyond(limit) }));
-  // One unit's list has its own part of each spread account, and may be of a past time.
+  // With `--unit`, keep the rows as they are: they show that unit's part of each spread account,
+  // and may be as of a past time.
   const accounts = flags.unit === undefined ? together(client, queried) : queried;
   if (flags.json) {
     for await (const account of accounts) await printLine(toJson(account), signal);

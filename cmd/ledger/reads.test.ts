@@ -91,7 +91,7 @@ describe('a transfer in a statement', () => {
     ...fields,
   });
 
-  it("is told from the account's side", () => {
+  it("is shown from the account's side", () => {
     expect(seenBy(1n, booked({}))).toEqual({
       isDebit: true,
       change: -1_250n,

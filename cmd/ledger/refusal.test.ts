@@ -33,7 +33,7 @@ it.each<[TransferStatus, string, bigint[]]>([
   ['exists_with_different_ledger', ': this id is of a transfer outside ledger 978', []],
   ['pending_transfer_already_voided', ': transfer 6 is voided', []],
   ['exists_with_different_amount', '', []],
-])('a transfer refused with %s names whom that is about', (status, why, accountIds) => {
+])('a transfer refused with %s names what it concerns', (status, why, accountIds) => {
   const { message, facts } = refusalOf(TRANSFER, status);
   expect(message).toBe(`transfer 7 was refused: ${status}${why}`);
   expect(facts).toMatchObject({ code: status, transferId: 7n, pendingId: 6n, accountIds });

@@ -7,8 +7,9 @@ import { timeText } from '../../tools/terminal/show.ts';
 type Subject = 'debit' | 'credit' | 'both' | 'pending' | 'transfer';
 
 /**
- * Who a refusal is about, and what is wrong there. A name in braces stands for that value of the
- * transfer. Other statuses are about the request itself.
+ * For each refusal status, the account or transfer that it concerns and a phrase that explains it.
+ * `{ledger}`, `{debit}` and `{credit}` are filled in from the transfer. Statuses that are not
+ * listed concern the request itself.
  */
 const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string]>>> = {
   debit_account_not_found: ['debit', 'does not exist'],
@@ -68,7 +69,9 @@ const DEPOSIT_HINT =
 export const PROOF_HINT =
   "'evenkeel audit prove transfer ID FILE --backup PLACE' finds an archived transfer in the backup";
 
-/** Gives the error for a transfer that the ledger has refused. */
+/**
+ * Builds the error for a refused transfer, naming the accounts concerned, the reason and a hint.
+ */
 export function refusalOf(transfer: NewTransfer, status: TransferStatus): FailedError {
   const { id, debitAccountId, creditAccountId, pendingId } = transfer;
   const isAmbiguous = status === 'debit_account_id_must_not_be_zero' && Boolean(pendingId);

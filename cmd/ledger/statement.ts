@@ -47,7 +47,10 @@ interface Flags extends ConnectionFlags, NameFlags, PeriodFlags {
 }
 
 const LIMIT = 20;
-/** The search for the latest lines passes over at most so many rows that move no money. */
+/**
+ * Maximum number of hidden rows, such as those that move no money, to skip while searching for a
+ * statement's latest lines.
+ */
 const SKIPPED_MAX = 2_000;
 
 export function register(program: Command): void {
@@ -101,10 +104,10 @@ async function print(
   const accountId = await accountIdOf(client, arg, flags.ledger);
   const [account, lent] = await client.lookupAccounts([accountId, limitAccountId(accountId)]);
   if (account?.id !== accountId) throw noAccount([accountId]);
-  // A writer of another ledger can take any id.
+  // Check the ledger, because a writer in another ledger could have taken the limit account's id.
   const lender = lent?.ledger === account.ledger ? lent : undefined;
   const isOwn = ({ number }: Ledger) => number === account.ledger;
-  // The server's own view needs no leader of the registry, but may lack a ledger that is new.
+  // Try the server's local topology first: it needs no registry leader, but may miss a new ledger.
   const ledger =
     (await client.topology()).ledgers.find(isOwn) ?? (await client.ledgers()).find(isOwn);
   if (ledger === undefined) throw new FailedError(`there is no ledger ${account.ledger}`);
@@ -125,7 +128,7 @@ async function print(
           isLine,
         );
   if (found.archived !== null) {
-    // Whoever has named a time that is archived is not served by later lines.
+    // Fail if the user asked for an archived period, because later lines are no substitute.
     const { horizon } = found.archived;
     if (flags.from !== undefined || (timesOf(flags).to ?? horizon + 1n) <= horizon)
       throw found.archived;
@@ -136,7 +139,7 @@ async function print(
     const from = found.archived.horizon + 1n;
     return { ...whole, opening: periodOfTimes(client, of, { from }).opening, from: timeText(from) };
   };
-  // A customer's statement says so in its head.
+  // A customer's statement reports the truncation in its header.
   if (found.isCut && !isForCustomer)
     console.error(`warning: these are only the latest ${limit} transfers; --all lists all`);
   async function* shown(): AsyncGenerator<AccountTransfer, void, undefined> {
@@ -175,7 +178,11 @@ async function print(
   }
 }
 
-/** Gives null for all rows, and checks the period's flags. A statement from a day is whole. */
+/**
+ * Returns the maximum number of statement lines, or null for all, and validates the period's flags.
+ * There is no limit for `--all`, `--day`, `--month` and `--camt053`, and by default none with
+ * `--from`.
+ */
 function limitOf(flags: Flags): number | null {
   const limit = flags.limit === undefined ? null : parseLimit(flags.limit);
   timesOf(flags);
@@ -197,7 +204,10 @@ function queryOf(flags: Flags): AccountTransfersQuery {
   };
 }
 
-/** Gives the latest lines in the order of booking, and whether there may be earlier ones. */
+/**
+ * Collects the latest `limit` rows that satisfy `isLine`, and returns them oldest first. `isCut`
+ * means that it stopped early and more may exist. `archived` is set if it reached archived history.
+ */
 async function latest(
   newestFirst: AsyncIterable<AccountTransfer>,
   limit: number,
@@ -221,8 +231,8 @@ async function latest(
 }
 
 /**
- * Yields the lines of a statement. `change` has the posted amount, while `pending` shows what is
- * reserved or released.
+ * Yields the table rows of `statement --details`. The column `change` shows the posted amount, and
+ * `pending` what is reserved after the transfer.
  */
 export async function* lines(
   accountId: bigint,

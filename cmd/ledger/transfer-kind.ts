@@ -5,7 +5,7 @@ import { parseTimestamp } from '../../tools/terminal/time.ts';
 
 const U32_MAX = 0xffff_ffff;
 
-/** These options of `transfer` choose its kind. */
+/** The options of `transfer` that determine its kind, such as pending, post, void or balancing. */
 export interface KindFlags {
   readonly pending?: true;
   readonly timeout?: string;
@@ -22,7 +22,7 @@ export interface KindFlags {
   readonly code?: string;
 }
 
-/** A new transfer, or one that resolves a pending transfer. */
+/** What `transfer` books: a new transfer, or a resolution (post or void) of a pending one. */
 export type TransferKind =
   | {
       readonly kind: 'new';
@@ -32,7 +32,7 @@ export type TransferKind =
     }
   | { readonly kind: 'resolution'; readonly flags: number; readonly pendingId: bigint };
 
-/** Throws `MisuseError` for options that exclude each other. */
+/** Derives a transfer's kind and flags from the options. Throws `MisuseError` if they conflict. */
 export function kindOf(options: KindFlags): TransferKind {
   if (options.post !== undefined || options.void !== undefined) return resolutionOf(options);
   if (options.accounts !== undefined) throw new MisuseError('--accounts needs --post or --void');
@@ -86,7 +86,7 @@ const OTHERS = [
   ['closingDebit', '--closing-debit'],
   ['closingCredit', '--closing-credit'],
   ['importedAt', '--imported-at'],
-  // The ledger and the code are those of the pending transfer.
+  // A post or void takes its ledger and code from the pending transfer.
   ['ledger', '--ledger'],
   ['code', '--code'],
 ] as const;

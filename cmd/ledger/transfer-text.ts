@@ -1,7 +1,7 @@
 import { type Transfer, TransferFlag } from '../../client/index.ts';
 import { blockedSidesOf } from '../../proto/block.ts';
 
-/** Names the kind of a transfer in a word or two. */
+/** Returns a short label for a transfer's kind, such as `post` or `pending (voided)`. */
 export function kindText({ flags, pendingState }: Transfer): string {
   if (blockedSidesOf(flags) !== null) {
     if ((flags & TransferFlag.pending) === 0) return 'block lifted';

@@ -36,14 +36,14 @@ interface Flags extends ConnectionFlags, KindFlags, NoteFlags, UserDataFlags {
   readonly amount?: string;
 }
 
-/** The ledger decides the amount of transfers with these flags. */
+/** Transfer flags with which the booked amount may differ from the requested amount. */
 const LEDGER_DECIDES =
   TransferFlag.balancingDebit |
   TransferFlag.balancingCredit |
   TransferFlag.postPendingTransfer |
   TransferFlag.voidPendingTransfer;
 
-/** A transfer's own data, which a post or void may have too. */
+/** The user data and note, which any transfer may carry, including a post or void. */
 type Extras = Partial<UserData> & Pick<NewTransfer, 'note'>;
 
 type Args = readonly [debit?: string, credit?: string, amount?: string];
@@ -93,9 +93,12 @@ export function register(program: Command): void {
   );
 }
 
-/** Mistakes in the command line alone are reported before any server is asked. */
+/**
+ * Runs `transfer`: shows, books, posts or voids a transfer. Checks the command line before it
+ * contacts a server.
+ */
 async function run(args: Args, flags: Flags): Promise<void> {
-  // No account has this name, since names have at least five characters.
+  // `show` cannot be an account's name, because names have at least 5 characters.
   if (args[0] === 'show') {
     if (args[1] === undefined || args[2] !== undefined)
       throw new MisuseError("'transfer show' takes the id of one transfer");
@@ -176,11 +179,14 @@ async function resolve(
     options.post === undefined
       ? voidOf(pending, { id: transferId })
       : post(pending, { id: transferId, amount });
-  // A wrong --ledger would give the amount another scale, so the server is to compare it.
+  // Have the server check `--ledger`, because a wrong one would scale the amount wrongly.
   const claimed = options.ledger === undefined ? {} : { ledger: ledger.number };
   await report(client, { ...transfer, ...extras, ...claimed }, ledger, options, [], omitsAccounts);
 }
 
+/**
+ * Sends one transfer. If its outcome is unknown, throws an error that gives the id to retry with.
+ */
 export async function submit(
   client: EvenkeelClient,
   transfer: NewTransfer,
@@ -197,9 +203,9 @@ export async function submit(
 }
 
 /**
- * Gives the amount that was booked, reserved or released, and asks the ledger if that decides it.
- * Gives undefined without a client that may read, or if no server answers: the transfer is done,
- * and must not look as if it had failed.
+ * Returns the amount that a successful transfer booked, reserved or released. For a balancing
+ * transfer, post or void it is looked up. If `client` is null or the lookup fails, returns
+ * undefined instead of throwing, because the transfer must not look failed.
  */
 export async function bookedAmount(
   client: Pick<EvenkeelClient, 'lookupTransfers'> | null,
@@ -210,8 +216,8 @@ export async function bookedAmount(
 }
 
 /**
- * The result of a transfer has no balances for a spread account, so they are looked up. Gives
- * undefined if no server answers.
+ * Looks up an account's current balances, for when a transfer's result has none, as with a spread
+ * (sharded) account. Returns undefined if the lookup fails.
  */
 async function balancesNow(
   client: Pick<EvenkeelClient, 'lookupAccounts'>,
@@ -224,7 +230,11 @@ function unanswered(error: unknown): undefined {
   if (!(error instanceof ClientError)) throw error;
 }
 
-/** The accounts are shown by the names that were typed for them. */
+/**
+ * Sends the transfer and prints its result, with both balances if the caller may read them. An
+ * account is labelled with the name that the user typed, or else its id. Throws if the transfer is
+ * refused.
+ */
 async function report(
   client: EvenkeelClient,
   transfer: NewTransfer,

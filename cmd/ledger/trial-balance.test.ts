@@ -51,7 +51,7 @@ it("shows the settled sums of all ledgers first, and the units' own where they d
   ]);
 });
 
-it.each(['debitsPosted', 'creditsPending'])('says so if the settled %s are too many', (column) => {
+it.each(['debitsPosted', 'creditsPending'])('says so if the settled %s are too high', (column) => {
   const settled = [...SETTLED, { ...NONE, code: 30, accounts: 1, [column]: 1n }];
   expect(linesOf({ ...BOOKED, settled })).toContain('DEBITS DO NOT EQUAL CREDITS');
 });

@@ -31,7 +31,10 @@ export function register(program: Command): void {
   ).action((flags: Flags) => withClient(flags, (client) => print(client, flags)));
 }
 
-/** Fails if any ledger does not balance, even one that was not asked for. */
+/**
+ * Prints the trial balance. Throws if any ledger does not balance, even one that `--ledger`
+ * excludes.
+ */
 async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
   const epoch = flags.at === undefined ? undefined : parseWhole('--at', flags.at, EPOCH_MAX, 1);
   const ledgers = await client.ledgers();
@@ -57,7 +60,7 @@ async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
   }
 }
 
-/** An epoch that does not exist, or not any more, is a mistake of the caller. */
+/** Rethrows an error, as wrong usage of `--at` if the epoch does not exist or is no longer kept. */
 function tellEpoch(error: unknown): never {
   const isMisuse =
     error instanceof ClientError &&
@@ -66,8 +69,9 @@ function tellEpoch(error: unknown): never {
 }
 
 /**
- * Shows the settled sums of all ledgers, and then those of the units' own books where they differ.
- * `only` is the ledger that was asked for, or null for all.
+ * Formats a trial balance: first each ledger's settled sums, which count an unfinished cross-unit
+ * transfer on both sides or neither, then the sums as the units booked them, where they differ.
+ * `only` is the requested ledger, or null for all.
  */
 export function balanceText(
   balance: Pick<TrialBalance, 'epoch' | 'ledgers'>,
@@ -107,7 +111,10 @@ function totalOf(codes: readonly CodeBalance[], column: (typeof COLUMNS)[number]
   return codes.reduce((sum, sums) => sum + sums[column], 0n);
 }
 
-/** Where they differ the server has a line in `wrong` too, so that the command fails. */
+/**
+ * Returns the line that says whether debits equal credits. It is only for display: the command
+ * fails because the server also lists an imbalance in `wrong`.
+ */
 function verdictOf(codes: readonly CodeBalance[]): string {
   const isEven =
     totalOf(codes, 'debitsPosted') === totalOf(codes, 'creditsPosted') &&
@@ -143,7 +150,10 @@ function codesText(
   return table([header, ...lines, total]);
 }
 
-/** Shows each amount as both units have it. The receiver posts first. */
+/**
+ * Formats the clearing balances between each pair of units, as the sender and the receiver have
+ * booked them. They differ while transfers are in flight, because the receiver posts first.
+ */
 function pairsText(pairs: readonly ClearingPair[], amount: Amount): string {
   const header = [
     'from',

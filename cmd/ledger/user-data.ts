@@ -5,7 +5,9 @@ import { formatId, parseId } from '../../tools/terminal/parse.ts';
 export type UserData = Pick<Account, 'userData128' | 'userData64' | 'userData32'>;
 export type UserDataFlags = { readonly [Field in keyof UserData]?: string };
 
-/** Adds an option for each field of user data. `what` begins their help. */
+/**
+ * Adds `--user-data-128`, `--user-data-64` and `--user-data-32`. `what` begins their help texts.
+ */
 export function withUserData(command: Command, what: string): Command {
   for (const bits of [128, 64, 32]) {
     command.option(`--user-data-${bits} <n>`, `${what}: ${bits} bits, decimal or 0x...`);
@@ -13,7 +15,7 @@ export function withUserData(command: Command, what: string): Command {
   return command;
 }
 
-/** Gives only the fields that the flags name. */
+/** Parses the user data flags. Fields whose flag was not given are omitted. */
 export function userDataOf({
   userData128,
   userData64,
@@ -28,7 +30,7 @@ export function userDataOf({
   };
 }
 
-/** Gives the line that shows user data, or none if there is none. */
+/** Returns an output line with the user data, or no line if all 3 fields are 0. */
 export function userDataLines({ userData128, userData64, userData32 }: UserData): string[] {
   if (userData128 === 0n && userData64 === 0n && userData32 === 0) return [];
   return [`  user data  128: ${formatId(userData128)}, 64: ${userData64}, 32: ${userData32}`];

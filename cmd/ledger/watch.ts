@@ -62,15 +62,15 @@ async function watch(client: EvenkeelClient, flags: Flags, closed: AbortSignal):
         ),
       );
     } catch (error) {
-      // The user ends the command by Ctrl-C, by closing the pipe or by the count. None of these is
-      // a failure.
+      // Ctrl-C, a closed pipe and reaching `--count` are normal ways to end, not failures.
       if (!ends.aborted) throw error;
     }
   });
 }
 
 /**
- * Gives the time after which events are asked for. Events at the given time itself are included.
+ * Converts `--from` to the exclusive timestamp, in nanoseconds, after which events are wanted, so
+ * that events at `from` itself are included. Undefined means now, and `0` the beginning.
  */
 export function afterOf(from: string | undefined): bigint {
   if (from === undefined) return BigInt(Date.now()) * 1_000_000n;
@@ -101,7 +101,7 @@ class Printer {
     this.#left = count;
   }
 
-  /** Aborted once everything that was asked for is printed. */
+  /** Aborted once the requested number of events has been printed. */
   get done(): AbortSignal {
     return this.#done.signal;
   }

@@ -21,11 +21,14 @@ export interface EraseFlags extends IdentityFlags, RecipientFlags {
 }
 
 export interface Erased extends EraseNoteResult {
-  /** This run has taken a text out of the backup. */
+  /** Whether this run erased the transfer's note from the backup. Undefined without `--backup`. */
   readonly erasedInBackup?: boolean;
 }
 
-/** The cluster comes first, so that its rights and four eyes decide, and its access log has the ids. */
+/**
+ * Erases transfer notes in the cluster, and then in the backup. The cluster goes first, so that its
+ * access control and four-eyes rule apply, and its access log records the ids.
+ */
 export async function eraseWithBackup(
   client: EvenkeelClient,
   ids: readonly bigint[],
@@ -58,15 +61,15 @@ export async function eraseWithBackup(
       while (all.length > 0)
         results.push(...(await client.eraseNotes(all.splice(0, ERASED_IDS_MAX))));
     } catch (error) {
-      // An approval erases only in the cluster.
+      // If the error is `approval_needed`, the approval will erase only in the cluster.
       progress.note(`nothing is erased in ${backup} until you repeat this command`);
       throw error;
     }
-    // The search took a while, in which a backup job may have stored the texts.
+    // Reopen the backup, because a backup job may have stored the notes during the search.
     const now = { ...scope, place: await Place.open(store, null, identities) };
     const unfinished = await unfinishedRun(now.place);
     const unknown = results.filter(({ status }) => status === 'not_found').map(({ id }) => id);
-    // A restore or a promotion may have left transfers that only the backup has.
+    // After a restore or a disaster promotion, some transfers may exist only in the backup.
     const left = await idsIn(now, unknown);
     const known = results.map(({ id }) => id).filter((id) => !unknown.includes(id));
     const erased = await eraseInBackup(now, store, recipients, [...known, ...left], unknown);

@@ -10,7 +10,7 @@ export interface RateFlags {
 const RATE_MIN = 100;
 const RATE_MAX = 1_000_000_000;
 
-/** Adds the options that set the pace of a day's work. */
+/** Adds the options that rate-limit end-of-day processing. */
 export function withRates(command: Command): Command {
   return command
     .option(

@@ -5,8 +5,9 @@ export interface ListFlags {
 }
 
 /**
- * Adds the option for the form that all lists share. Most have that form with `--json` too, but
- * scripts rely on the single value that `unit list` and `drill list` print for that.
+ * Adds `--jsonl`, which prints one line of JSON per item, and implies `--json`. Most lists print
+ * that form for `--json` too, but some, such as `unit list` and `drill list`, print a single JSON
+ * value, on which scripts rely.
  */
 export function asList(command: Command): Command {
   return command.addOption(

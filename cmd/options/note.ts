@@ -9,11 +9,13 @@ export interface NoteFlags {
   readonly partyName?: string;
   readonly partyAccount?: string;
   readonly metadata?: readonly string[];
-  /** Only a command that lets its user choose the value day adds this option. */
+  /**
+   * `--value-day`. `withNote` does not add it; a command that allows a value date adds it itself.
+   */
   readonly valueDay?: string;
 }
 
-/** Adds the options that say what a booking is for. */
+/** Adds the options for a transfer note (remittance information). */
 export function withNote(command: Command): Command {
   return command
     .option('--reference <text>', 'a reference that can be searched, of up to 35 characters')
@@ -23,7 +25,10 @@ export function withNote(command: Command): Command {
     .option('--metadata <key=value>', 'a pair of your own; repeatable, up to 8 times', addValue);
 }
 
-/** Gives undefined if no option is set. Throws MisuseError for a note that servers would refuse. */
+/**
+ * Builds a transfer note from the options, or returns undefined if none is set. Throws
+ * `MisuseError` for a note that the servers would refuse.
+ */
 export function noteOf(flags: NoteFlags): Note | undefined {
   const { reference, text, partyName, partyAccount, valueDay } = flags;
   const metadata = flags.metadata && metadataOf(flags.metadata);
@@ -35,7 +40,10 @@ export function noteOf(flags: NoteFlags): Note | undefined {
   throw new MisuseError(`${flag === '' ? 'note' : `--${flag}`}: ${problem.text}`);
 }
 
-/** Node puts U+FFFD for the bytes of an argument that are not UTF-8, and a note would keep that for good. */
+/**
+ * Validates a transfer note from the command line, and returns its problem or null. Also rejects
+ * U+FFFD, which Node substitutes for invalid UTF-8 in arguments, and which would be stored forever.
+ */
 export function typedNoteProblem(note: Note): ReturnType<typeof noteProblem> {
   const [field] =
     Object.entries(note).find((entry) => JSON.stringify(entry).includes('\ufffd')) ?? [];

@@ -3,14 +3,17 @@ import { impliedUnits, type UnitFlags } from '../../tools/init/unit-flags.ts';
 
 export const DEFAULT_UNITS = '4';
 
-/** Tells those who found a cluster when one unit is the better choice. */
+/** Advice, shown when a cluster is created, on when to choose a single unit. */
 export const ONE_UNIT_ADVICE =
   'Choose 1 if the cluster will never need more than one server a zone: it is faster, but one server does all the leading.';
 
 export const SPARE_UNITS_HELP =
   'how many of the units stay nearly empty, for the customers of later years. Without --units, one more unit holds all others (default: 0)';
 
-/** Gives the number of units if a flag decides it, and not the default. */
+/**
+ * Returns the number of units that `--units` sets or `--spare-units` implies, or undefined if the
+ * default applies.
+ */
 export function givenUnits(command: Command): string | undefined {
   const { units, spareUnits } = command.opts<UnitFlags>();
   return command.getOptionValueSource('units') === 'default' ? impliedUnits(spareUnits) : units;

@@ -41,7 +41,7 @@ describe('generate-bank', () => {
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
   });
 
-  test('ends well when its reader has seen enough', async () => {
+  test('exits with success when its reader closes the pipe', async () => {
     const args = nodeArguments(['--seed', '7', '--rows', '50000']);
     const child = spawn(process.execPath, args, { cwd: ROOT, stdio: ['ignore', 'pipe', 'pipe'] });
     let stderr = '';

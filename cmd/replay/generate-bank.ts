@@ -18,7 +18,7 @@ interface Flags {
   output?: string;
 }
 
-/** Adds `generate-bank`, which writes a made-up bank's book in the form that `replay` reads. */
+/** Adds `generate-bank`, which writes a fictitious bank's transactions as CSV for `replay`. */
 export function register(program: Command): void {
   program
     .command('generate-bank')
@@ -32,7 +32,10 @@ export function register(program: Command): void {
     });
 }
 
-/** Options out of range are wrong usage here, and not a bug as in the generator. */
+/**
+ * Returns a generator of the CSV text. A `RangeError` is rethrown as `MisuseError`, because here it
+ * means a bad option and not a bug.
+ */
 function plan(flags: Flags): Generator<string> {
   try {
     return generateBook(parseFlags(flags));
@@ -68,7 +71,9 @@ async function write(book: Generator<string>, output: string | undefined): Promi
   }
 }
 
-/** A reader that has seen enough, such as `head`, closes the pipe. That is no failure. */
+/**
+ * Rethrows any error except EPIPE, which only means that a reader such as `head` has seen enough.
+ */
 function ignoreClosedPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EPIPE') throw error;
 }

@@ -14,11 +14,11 @@ import { withOutage } from '../cluster/outage.ts';
 import { reaching } from '../cluster/reach.ts';
 import { addressesOf } from '../cluster/servers.ts';
 
-/** A long run waits longer for a lost cluster than a person who expects one answer. */
+/** Default `--wait`. A long batch run tolerates a longer outage than an interactive command. */
 const WAIT_SECONDS = 60;
 
 /**
- * After Ctrl-C the command waits this long for the last answers, so that it knows of every booked
+ * How long `replay` waits after Ctrl-C for responses in flight, so that it can count every booked
  * row.
  */
 const LAST_ANSWERS_MS = 5_000;
@@ -44,8 +44,8 @@ interface Flags extends ConnectionFlags {
 }
 
 /**
- * Adds `replay`, which books a bank's book into a running cluster. A second run books nothing
- * twice.
+ * Adds `replay`, which books a CSV file of bank transactions into a running cluster. It is
+ * idempotent: a second run books nothing twice.
  */
 export function register(program: Command): void {
   withConnection(

@@ -27,7 +27,7 @@ import { readCheckpoint } from '../audit/export/export-flags.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 
-/** A long run waits longer for a lost cluster than a person who expects one answer. */
+/** Default `--wait`. A long batch run tolerates a longer outage than an interactive command. */
 const WAIT_SECONDS = 60;
 const FORMER_SECRET = 'audit-secret.txt';
 
@@ -48,7 +48,10 @@ interface Flags extends ConnectionFlags {
   readonly since: readonly string[];
 }
 
-/** Adds `salvage`, which finds on the disks of a former cluster what its successor lacks. */
+/**
+ * Adds `salvage`, which searches the disks of lost servers for accounts and transfers that a
+ * disaster promotion has dropped, and can book them in the successor cluster.
+ */
 export function register(program: Command): void {
   withConnection(
     asList(program.command('salvage <folders...>'))
@@ -80,7 +83,7 @@ async function run(paths: readonly string[], flags: Flags): Promise<void> {
     throw new MisuseError('--secret and --since need --bundle');
   }
   const report = readUnchangedReport(flags.report);
-  // The list goes to the same terminal, where a live line would run through it.
+  // Plain progress lines, because a redrawn line would garble the list on the same terminal.
   const progress = new Progress({ plain: true });
   await withOldFolders(paths, report, (folders) =>
     flags.bundle === undefined
@@ -111,7 +114,7 @@ async function list(
   const { warnings, ledgers } = old;
   for (const warning of warnings) progress.note(`warning: ${warning}`);
   const tally = new Tally();
-  // A reader that closes the pipe ends the run, which is no success if it was to book.
+  // Preset failure, because a closed pipe ends the run before everything is booked.
   if (books || warnings.length > 0) process.exitCode = EXIT_FAILED;
   await printing(async (closed) => {
     for await (const line of salvage(old, client, books, pause, complies, overdraws)) {
@@ -138,7 +141,10 @@ async function assertSuccessor(client: EvenkeelClient, report: Report): Promise<
   });
 }
 
-/** To a reader of some ledgers or codes all other transfers would look missing. */
+/**
+ * Throws unless the caller has `roles` for all ledgers and codes, because transfers that it cannot
+ * read would look missing. Returns whether it also has the roles compliance and overdrawer.
+ */
 async function assertRoles(
   client: EvenkeelClient,
   roles: readonly Role[],
@@ -155,7 +161,10 @@ async function assertRoles(
   });
 }
 
-/** A saved output of `promote --json` says where the promotion has put its files. */
+/**
+ * Returns the path of the predecessor cluster's audit secret. It is looked for beside the promotion
+ * report or, if that file is saved output of `promote --json`, beside the report that it names.
+ */
 function formerSecretOf(reportFile: string): string {
   const { files } = readJsonFile(reportFile) as { files?: { report?: unknown } };
   const places = [reportFile, files?.report].filter((file) => typeof file === 'string');

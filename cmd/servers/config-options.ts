@@ -1,16 +1,16 @@
 import { type Command, Option } from 'commander';
 import { configFields, unwrapped } from '../../server/system/config/config.ts';
 
-/** The heading in help of the options that override the configuration file. */
+/** Heading in `--help` for the options that override the configuration file. */
 export const SETTINGS = 'Settings:';
 
 export interface ConfigFlags {
   readonly config: string;
-  /** The settings have the names of `ConfigField.attribute`. */
+  /** The values of the options that override settings, keyed by `ConfigField.attribute`. */
   readonly [setting: string]: string | true | undefined;
 }
 
-/** Adds the options that give a server's configuration: its file, and a flag for each setting. */
+/** Adds `--config`, and an overriding flag for each setting of a server's configuration. */
 export function withConfig(command: Command): Command {
   command.requiredOption(
     '--config <file>',
@@ -25,7 +25,7 @@ export function withConfig(command: Command): Command {
   return command;
 }
 
-/** The descriptions of settings are written for the manual too. */
+/** Strips Markdown from a setting's description, which is also used in the manual. */
 function withoutMarkdown(text: string): string {
   return text.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replace(/`|\*\*/g, '');
 }

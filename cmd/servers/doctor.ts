@@ -12,7 +12,10 @@ interface Flags extends ConfigFlags {
   readonly json?: true;
 }
 
-/** Adds `doctor`, which changes nothing and asks only the addresses of the configuration. */
+/**
+ * Adds `doctor`, which checks a machine and a server's configuration. It changes nothing, and
+ * contacts only addresses from that configuration.
+ */
 export function register(program: Command): void {
   const command = program.command('doctor').option('--json', 'print JSON');
   withConfig(command).action(async ({ config, json, ...settings }: Flags) => {
@@ -27,7 +30,7 @@ function reportOf(findings: readonly Finding[]): string {
   const width = Math.max(...findings.map(({ check }) => check.length));
   const lines = findings.map(({ check, status, message, hint }) => {
     const text = hint === undefined ? message : `${message} -> ${hint}`;
-    // Other machines have chosen some of the words.
+    // Strip control characters, because some of the text comes from other machines.
     const plain = text.replace(/\p{Cc}+/gu, ' ');
     return `${coloured(COLOURS[status], status.padEnd(4))}  ${check.padEnd(width)}  ${plain}`;
   });

@@ -1,4 +1,4 @@
-// A server begins here, so that it loads no other command.
+// The entry point of `evenkeel server`, separate so that a server loads no other command.
 import { runCommandLine } from '../command-line.ts';
 import { register } from './server.ts';
 

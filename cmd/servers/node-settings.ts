@@ -1,33 +1,41 @@
 import { JOIN_VECTORS_FLAG } from '../../server/audit/thread/lanes.ts';
 
-// A server passes hundreds of megabytes of buffers a second through a small heap. By their defaults
-// V8 answers that with a full collection for every 64 MiB, and glibc gives each large buffer back to
-// the kernel. Both read their settings only when a process starts.
+// A server passes hundreds of megabytes of buffers per second through a small heap. By default V8
+// then runs a full garbage collection every 64 MiB, and glibc returns each large buffer to the
+// kernel. Both read their settings only at process start, so the server re-executes itself.
 
 const V8_FLAGS = [
   '--initial-old-space-size=256',
   '--min-semi-space-size=16',
-  // Little survives a minor collection, and on a busy machine helpers would only be waited for.
+  // Little survives a minor collection, so on a busy machine parallel threads only add waiting.
   '--no-parallel-scavenge',
-  // After a busy spell V8 would make requests in the old space from then on. Each would keep all
-  // that it points to alive, which makes minor collections twice as long.
+  // After a burst, V8 would allocate requests in the old space from then on. Each would keep all
+  // that it references alive, which doubles the time of minor collections.
   '--no-allocation-site-pretenuring',
 ];
-/** A Node that doesn't know a flag doesn't start, so these are given only where they were tried. */
+/**
+ * V8 flags used only on Node 26, where they were tested. Node refuses to start on an unknown flag.
+ */
 const V8_FLAGS_OF_NODE_26 = [
   '--external-memory-accounted-in-global-limit',
-  // Thousands of lukewarm functions would keep the optimising compiler busy for minutes.
+  // Otherwise thousands of lukewarm functions keep the optimizing compiler busy for minutes.
   '--invocation-count-for-turbofan=20000',
 ];
 const MALLOC = ['hugetlb=1', `mmap_threshold=${32 << 20}`, `trim_threshold=${128 << 20}`];
 
-/** Whoever sizes the heap by these flags keeps all settings as they are. */
+/**
+ * Matches Node's heap size flags. If one is set, by the operator or by an earlier re-execution, the
+ * process's settings are left alone.
+ */
 const SIZES_HEAP = /--(initial|min|max)[-_](old[-_]space|semi[-_]space|heap)[-_]size/;
 
 type Start = Pick<NodeJS.Process, 'execArgv' | 'env' | 'version' | 'arch'>;
 type Settings = Pick<Start, 'execArgv' | 'env'>;
 
-/** Gives Node's flags and the environment for a server, or null if the process is to stay as it is. */
+/**
+ * Returns the Node flags and environment with which a server should re-execute itself. Returns null
+ * if the heap is already sized, or if `--inspect` or `--permission` is set.
+ */
 export function nodeSettings({ execArgv, env, version, arch }: Start): Settings | null {
   const given = [...execArgv, env.NODE_OPTIONS].join(' ');
   if (SIZES_HEAP.test(given) || /--inspect|--permission/.test(given)) return null;
@@ -44,10 +52,13 @@ export function nodeSettings({ execArgv, env, version, arch }: Start): Settings 
   };
 }
 
-/** Starts this program again in place: the process keeps its id, stdin, stdout and stderr. */
+/**
+ * Re-executes this program with the V8 and glibc settings tuned for a server, keeping its pid and
+ * standard streams. Does nothing if that is unnecessary or impossible, as outside Linux.
+ */
 export function restartWithNodeSettings(): void {
   const settings = nodeSettings(process);
-  // The channel to a parent that has forked this process would be lost.
+  // `execve` would lose the IPC channel to a parent that forked this process.
   if (settings === null || process.platform !== 'linux' || process.channel !== undefined) return;
   const { execPath, argv } = process;
   process.execve?.(execPath, [execPath, ...settings.execArgv, ...argv.slice(1)], settings.env);

@@ -8,7 +8,10 @@ import { parseDuration } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
 
-/** The first city needs some seconds to go on alone, and should win if only the line is cut. */
+/**
+ * Minimum `--when-alone`, the isolation after which the remote server promotes itself. In a mere
+ * network partition the primary city should win, and it needs a few seconds to continue alone.
+ */
 const WHEN_ALONE_MS_MIN = 5_000;
 
 interface Flags {
@@ -22,7 +25,10 @@ interface Flags {
   readonly json?: true;
 }
 
-/** Adds `promote`, which works on the files of a stopped server. */
+/**
+ * Adds `promote`, which turns one surviving server into a new cluster after a disaster. It works on
+ * the stopped server's files.
+ */
 export function register(program: Command): void {
   program
     .command('promote')

@@ -1,5 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { MAIN } from '../../package/files.ts';
 
-/** A cluster on this machine runs this very command for each of its servers. */
+/**
+ * The command line with which a local cluster starts each server: this program's `server` command.
+ */
 export const SERVER_COMMAND: readonly string[] = [process.execPath, fileURLToPath(MAIN), 'server'];

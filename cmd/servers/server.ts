@@ -25,7 +25,7 @@ export function register(program: Command): void {
 }
 
 async function run({ config: file, supervised, ...settings }: Flags): Promise<void> {
-  // The parent shows what this server is waiting for.
+  // A supervising parent displays what this server is waiting for.
   const tell = (waitsFor: string) => {
     if (supervised === true) process.stdout.write(`${JSON.stringify({ waitsFor })}\n`);
   };
@@ -35,14 +35,14 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
   let isOpening = true;
   const log: LogLine = (level, text, fields) => {
     write(level, text, fields);
-    // Another program may have locked the books, for example.
+    // Pass warnings on to the parent, for example that another program has locked the books.
     if (isOpening && level === 'warn') tell(text);
   };
-  // The log lines of grpc-js are no JSON, and quote callers. It also throws or reports its
-  // failures.
+  // Silence grpc-js, whose log lines are not JSON and quote callers' input. Its failures are also
+  // thrown or reported.
   setLogVerbosity(logVerbosity.NONE);
   const fatal = (error: Error): never => {
-    // An error of our own says all that is needed. For any other the stack helps.
+    // An expected error's message is enough. For any other error, include the stack.
     const text = error instanceof EvenkeelError ? error.message : (error.stack ?? error.message);
     log('error', 'stopping at once', { error: text });
     process.exit(isSuperseded(error) ? EXIT_SUPERSEDED : EXIT_FAILED);
@@ -52,12 +52,12 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
     if (stopping) return;
     stopping = true;
     log('info', 'stopping', { why });
-    // A server that is still opening leads nothing, and may be waiting for a lock without end.
+    // A server that is still opening leads no unit, and may be blocked on a lock, so just exit.
     if (!isOpening) await server.stop();
     process.exit(0);
   };
   process.on('SIGTERM', () => void stop('SIGTERM'));
-  // A terminal sends Ctrl-C to all of its processes. A supervised server leaves it to its parent.
+  // Ctrl-C reaches the whole process group. A supervised server lets its parent stop it.
   process.on('SIGINT', () => void (supervised === true || stop('SIGINT')));
   guardWallClock(config.limits.clockJumpSeconds * 1_000, log);
   const server = await ServerProcess.start(config, log, fatal).catch((error: Error) => {
@@ -65,8 +65,8 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
     throw error;
   });
   isOpening = false;
-  // An error that escapes a callback means a broken invariant as well. The handler is set only now,
-  // because errors of the start are reported in another way.
+  // An uncaught exception also means a broken invariant. The handler is set only now, because
+  // start-up errors are reported as ordinary command errors.
   process.on('uncaughtException', fatal);
   log('info', 'listening', { address: server.address });
   if (supervised === true) {

@@ -19,7 +19,9 @@ import { DEFAULT_UNITS, givenUnits, ONE_UNIT_ADVICE, SPARE_UNITS_HELP } from '..
 import { SERVER_COMMAND } from './server-command.ts';
 
 const DEFAULT_PORT = 7_401;
-/** The ports of peers, control sockets, HTTP, consoles and metrics lie above the first. */
+/**
+ * Highest `--port`. It leaves space above for the peer, control, HTTP, console and metrics ports.
+ */
 const FIRST_PORT_MAX = 65_500;
 const PARENT_LOOK_MS = 250;
 
@@ -34,7 +36,7 @@ interface Flags extends UnitFlags {
   readonly json?: true;
 }
 
-/** What `up` prints once the cluster serves. */
+/** What `up` prints once the cluster is serving. */
 interface Running {
   readonly servers: readonly {
     readonly id: number;
@@ -45,13 +47,15 @@ interface Running {
     readonly metrics: string;
   }[];
   readonly clusterId: string;
-  /** A test moves the clock through this socket. */
+  /**
+   * Address of the socket through which a test moves the clock. Only with `--single --temporary`.
+   */
   readonly control?: string;
   readonly data: string;
   readonly administrators: readonly { readonly name: string; readonly clientFile: string }[];
 }
 
-/** Adds `up`, which runs three zones, or one server, on this machine until Ctrl-C. */
+/** Adds `up`, which runs 3 zones, or one server, on this machine until Ctrl-C. */
 export function register(program: Command): void {
   program
     .command('up')
@@ -103,7 +107,7 @@ async function up(given: Flags, command: Command): Promise<void> {
   if (!flags.temporary) return run(flags, firstPort, ended.promise);
   const { ppid } = process;
   setInterval(() => process.ppid !== ppid && ended.resolve(), PARENT_LOOK_MS).unref();
-  // A parent that had ended before this process first looked has closed the pipe.
+  // If the parent ended before `ppid` was read, the closed pipe is the only sign.
   process.stdout.on('error', () => ended.resolve());
   const folder = new TemporaryFolder();
   try {
@@ -119,7 +123,7 @@ async function run(
   ended: Promise<void>,
   temporary?: TemporaryFolder,
 ): Promise<void> {
-  // A clock that was moved would be behind its books at the next start.
+  // Only for temporary data: after a restart, the real clock would be behind the books.
   const movableClock = flags.single === true && flags.temporary === true;
   const progress = new Progress({ plain: true });
   progress.step(`starting ${flags.single ? 'one server' : 'three zones'} in ${flags.data}`);
@@ -131,7 +135,7 @@ async function run(
     ...parseUnits(flags),
     zones: flags.single ? 1 : 3,
     ...(firstPort > 0 && { firstPort }),
-    // The clock of a laptop's virtual machine jumps after each sleep.
+    // Disable the clock jump guard, because a laptop VM's clock jumps after each sleep.
     overrides: { limits: { clockJumpSeconds: 0 }, ...(movableClock && { movableClock }) },
     metrics: true,
     consoles: true,
@@ -216,7 +220,7 @@ function tellOfSecondCluster(error: unknown): never {
   throw new FailedError(error.message, { cause: error, hint });
 }
 
-/** Prints the log of the servers in a form for people. */
+/** Prints the local cluster's log messages on stderr as plain text, except debug messages. */
 const log: LogLine = (level, text, fields = {}) => {
   if (level === 'debug') return;
   const details = Object.entries(fields).map(([name, value]) => `${name} ${String(value)}`);

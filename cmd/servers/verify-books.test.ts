@@ -38,7 +38,7 @@ function run(...args: string[]): Promise<unknown> {
   return program.parseAsync(['node', 'evenkeel', 'verify-books', ...args]);
 }
 
-test('sound books exit 0 and say what they hold', async () => {
+test('intact books exit 0 and say what they hold', async () => {
   await run(file);
   expect(out).toBe(
     'The books of unit 1 are consistent at entry 1: 4 accounts, 30 transfer rows.\n',

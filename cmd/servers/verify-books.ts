@@ -27,12 +27,12 @@ const STEPS = {
   ids: 'comparing the ids of all units',
 } as const;
 
-/** The books could not be read, so nothing is known about them. */
+/** Exit code for books that could not be read, and so are neither confirmed nor refuted. */
 export const EXIT_UNREAD = 3;
 
 /**
- * Adds `verify-books`. It exits with 0 if the books hold, with 1 if they don't, with 2 if the file
- * is no such books, and otherwise with EXIT_UNREAD.
+ * Adds `verify-books`. It exits with 0 if the books are consistent, 1 if they are not, 2 if the
+ * file is not a unit's books, and 3 if it cannot be read.
  */
 export function register(program: Command): void {
   program.command('verify-books <file>').option('--json', 'print JSON', false).action(run);
@@ -51,7 +51,10 @@ function run(file: string, { json }: Flags): Promise<void> | undefined {
   if (!ok) process.exitCode = EXIT_FAILED;
 }
 
-/** Verifies all books in a server's data folder, or in its `books`. A difference decides the exit code first. */
+/**
+ * Verifies the books of every unit in a server's data folder, or in its `books` subfolder. For the
+ * exit code, an inconsistency takes precedence over an unreadable file.
+ */
 async function runAll(path: string, json: boolean): Promise<void> {
   const files = [join(path, 'books'), path].flatMap(booksIn);
   if (files.length === 0) {
@@ -115,7 +118,10 @@ function jsonOf(verified: Verified): Verified & { sound: boolean; unitId: number
   return { ...verified, sound: ok, unitId: verified.unit, ok };
 }
 
-/** Gives null if the file could not be read, after printing the reason. */
+/**
+ * Verifies one unit's books with a progress display. If the file is unreadable, prints the reason,
+ * sets the exit code and returns null.
+ */
 function verifying(file: string, progress: Progress, json: boolean): Verified | null {
   let last = '';
   try {

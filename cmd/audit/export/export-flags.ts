@@ -25,8 +25,8 @@ import { type ExportSource, runningCluster, stoppedCluster } from './exported-fr
 const EPOCH = /^\d{1,7}$/;
 
 /**
- * Everything that was answered until now is sealed and signed first, which takes a while after a
- * rush.
+ * Default `--wait` of an audit export. It is long because the servers first seal and sign all
+ * acknowledged writes, which takes a while after heavy load.
  */
 export const WAIT_SECONDS = 60;
 const MEGABYTE = 1e6;
@@ -42,7 +42,7 @@ export interface PeriodFlags extends ExportFlags {
   readonly to?: string;
 }
 
-/** Adds the options of every command that makes a bundle. */
+/** Adds the options shared by all commands that export an audit bundle. */
 export function withExport(command: Command): Command {
   return withConnection(
     command
@@ -60,7 +60,10 @@ export function withExport(command: Command): Command {
   );
 }
 
-/** Only a bundle with transfers can have notes. */
+/**
+ * Adds `--notes`, which includes transfer notes in an audit bundle. Only for commands whose bundle
+ * contains transfers.
+ */
 export function withNotes(command: Command): Command {
   return command.option('--notes', "add the transfers' notes; needs a verifier newer than 0.2.0");
 }
@@ -77,8 +80,9 @@ export function withPeriod(command: Command): Command {
 }
 
 /**
- * A point is an epoch, or a time as other commands take it. Eight digits are a day, for it takes
- * 190 years to reach that many epochs.
+ * Parses a point in the ledger's history: an epoch (snapshot number) of up to 7 digits, or else a
+ * day or time, of which `edge` picks the first or last instant. 8 digits mean a date, because it
+ * takes 190 years to reach that many epochs.
  */
 export function parsePoint(what: string, text: string, edge: 'start' | 'end'): BundlePoint {
   if (EPOCH.test(text)) return { epoch: Number(text) };
@@ -95,7 +99,10 @@ export function periodOf({
   };
 }
 
-/** Writes a bundle and prints its size. `scopeOf` may ask the source for its ledgers. */
+/**
+ * Exports an audit bundle into `folder` and prints its size. `scopeOf` selects what the bundle
+ * covers, and may use the source to resolve ledger and account names.
+ */
 export async function makeBundle(
   folder: string,
   flags: ExportFlags,
@@ -137,7 +144,10 @@ function fromEpochOf(bundle: string): number {
   return (JSON.parse(readTextFile(join(bundle, 'bundle.json'))) as { fromEpoch: number }).fromEpoch;
 }
 
-/** Mail and editors may have changed the space around the text. */
+/**
+ * Reads and validates a signed audit log checkpoint from a file. Trims whitespace, which mail
+ * programs and editors may have changed. Throws `MisuseError`, naming `flag`.
+ */
 export function readCheckpoint(file: string, flag = '--since'): string {
   return misuseOnError(`${flag} ${file}`, () => {
     const note = `${readTextFile(file)
@@ -148,7 +158,10 @@ export function readCheckpoint(file: string, flag = '--since'): string {
   });
 }
 
-/** Gives those ends of a period that are dates, if the scope has an institution's business days. */
+/**
+ * Converts those of `--from` and `--to` that are dates into the boundaries of business days.
+ * Returns `{}` if neither is a date, or if the scope does not belong to a single institution.
+ */
 async function businessPeriod(
   scope: BundleScope,
   flags: ConnectionFlags & TimeFlags,

@@ -13,18 +13,25 @@ import { credentialsOf } from '../../cluster/credentials.ts';
 import { addressesOf } from '../../cluster/servers.ts';
 import { type AccountArg, accountIdOf } from '../../ledger/account-arg.ts';
 
-/** A bundle comes from a running cluster, or from the folder of one that has stopped. */
+/** The source of an audit export: a running cluster, or the data folder of a stopped local one. */
 export interface ExportSource {
   ledgers(): Promise<readonly Ledger[]>;
-  /** `ledger` is the text of the flag that says where to look for a name. */
+  /**
+   * Resolves an account argument to its id. `ledger` is the raw `--ledger`, which limits the search
+   * for a name.
+   */
   accountId(arg: AccountArg, ledger: string | undefined): Promise<bigint>;
+  /** Streams the files of the requested audit bundle. */
   pieces(request: BundleRequest, signal: AbortSignal): AsyncIterable<BundlePart>;
-  /** Describes bookings that no bundle can have yet, or gives null if there are none. */
+  /**
+   * Returns a warning about transfers that cannot be exported because no signed seal (balance
+   * snapshot) covers them yet, or null if there are none.
+   */
   unsealed(): string | null;
 }
 
 export function runningCluster(flags: ConnectionFlags): ExportSource {
-  // Wrong flags are told before a folder is made.
+  // Validate the flags now, before an output folder is created.
   addressesOf(flags);
   credentialsOf(flags);
   const pieces = auditPieces(flags);
@@ -34,7 +41,7 @@ export function runningCluster(flags: ConnectionFlags): ExportSource {
       arg.name === null ? arg.id! : withClient(flags, (client) => accountIdOf(client, arg, ledger)),
     pieces: (request, interrupt) =>
       pieces(interrupt, (calls, address, signal) => calls.export(address, request, signal)),
-    // A running server seals everything before it exports up to now.
+    // A running server seals everything before an export that ends now.
     unsealed: () => null,
   };
 }
@@ -66,7 +73,7 @@ export function stoppedCluster(folder: string): ExportSource {
       try {
         for (const piece of inPieces(exportBundle(logs, request))) {
           yield piece;
-          // The pause lets Ctrl-C and the live line work.
+          // Yield to the event loop, so that Ctrl-C and the progress display work.
           await turn();
           signal.throwIfAborted();
         }

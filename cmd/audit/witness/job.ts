@@ -12,7 +12,7 @@ import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
 import { errorJson, errorText } from '../../exit-with.ts';
 import { type ExportSource, runningCluster } from '../export/exported-from.ts';
 
-/** Takes a running cluster's checkpoints to one witness. */
+/** Submits a running cluster's audit log checkpoints to one external witness for cosigning. */
 export class Job {
   readonly #witness: Witness;
   readonly #file: StateFile;
@@ -26,7 +26,10 @@ export class Job {
     this.#file = misuseOnError(`--state ${folder}`, () => new StateFile(folder, witness.url));
   }
 
-  /** Seals all that is booked, and has it cosigned. */
+  /**
+   * Runs one round: has the cluster seal everything booked so far, and the witness cosign the
+   * checkpoints. `bundled` is an audit bundle's checkpoint, to be proved consistent with them.
+   */
   once(bundled?: string): Promise<Round> {
     const { url, signal } = this.#witness;
     const beganNs = BigInt(Date.now()) * 1_000_000n;
@@ -36,7 +39,7 @@ export class Job {
       const request = { scope: { kind: 'consistency' }, from: null, to, since } as const;
       for await (const { path, bytes } of this.#source.pieces(request, signal))
         files.set(path, Buffer.concat([files.get(path) ?? Buffer.alloc(0), bytes]));
-      // One seal is enough for a round.
+      // Later exports of this round reuse the epoch, so that only one seal is taken.
       to = { epoch: JSON.parse(files.get('bundle.json')!.toString()).toEpoch };
       return new Map(Array.from(files, ([path, bytes]) => [path, bytes.toString()]));
     };
@@ -50,7 +53,8 @@ export class Job {
         { clusterId, consistency },
         bundled,
       );
-      // The next proofs need hashes that archiving deletes, so no horizon may pass this round.
+      // Report progress like a feed, so that archiving keeps the hashes that the next consistency
+      // proofs need.
       await client
         .reportFeed(`witness@${url}`.slice(0, FEED_NAME_CHARS_MAX), beganNs, { signal })
         .catch(({ message }: Error) =>
@@ -70,7 +74,10 @@ export class Job {
     console.log(this.#flags.json ? JSON.stringify({ witness: url, epoch, notContinued }) : text);
   }
 
-  /** Goes on until it is interrupted. */
+  /**
+   * Runs a round every `everyMs` until interrupted, printing failures and continuing. Serves
+   * Prometheus metrics at `metricsListen`, if given.
+   */
   async repeat(everyMs: number, metricsListen: string | undefined): Promise<void> {
     const { url, signal } = this.#witness;
     const { cosignedMs } = this.#file.read();

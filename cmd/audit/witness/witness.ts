@@ -61,7 +61,10 @@ async function run(address: string, flags: Flags): Promise<void> {
   });
 }
 
-/** The URL is printed and becomes a label, so it must hold no password. */
+/**
+ * Validates a witness's URL, and returns it without a trailing `/add-checkpoint` or slash. It may
+ * contain no credentials or query, because it is printed and used as a metric label.
+ */
 function urlOf(address: string): string {
   const url = URL.parse(address);
   if (url === null || !/^https?:$/.test(url.protocol) || url.href !== url.origin + url.pathname)
