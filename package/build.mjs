@@ -9,14 +9,20 @@ import { compile, hasCompiler } from './compile.mjs';
 const ROOT = new URL('../', import.meta.url);
 const DIST = new URL('dist/', ROOT);
 
-/** The Node that runs npm may be too old for the bundler, so the pinned one is preferred. */
+/**
+ * Builds the server bundle in dist/. Prefers the pinned Node, because the one that runs npm may be
+ * too old for the bundler.
+ */
 function bundleServer() {
   const pinned = fileURLToPath(new URL('node_modules/node/bin/node', ROOT));
   const bundler = fileURLToPath(new URL('package/bundler.js', DIST));
   execFileSync(existsSync(pinned) ? pinned : process.execPath, [bundler], { stdio: 'inherit' });
 }
 
-/** What is no TypeScript lies beside the compiled files as it lies beside the sources. */
+/**
+ * Copies to dist/, at the same relative path, each file of files.ts that the build has not
+ * produced.
+ */
 async function copyOthers() {
   const files = await import(new URL('package/files.js', DIST).href);
   for (const { href } of Object.values(files)) {
@@ -26,8 +32,9 @@ async function copyOthers() {
 }
 
 /**
- * For `npm install -g` from a git URL, npm before 12 installs nothing in its temporary clone, but
- * links the command to that clone and then deletes it. Its own error would tell nobody what to do.
+ * Whether this is `npm install -g` from a git URL with npm before 12. That installs no dependencies
+ * in its temporary clone, links the command to the clone and then deletes it, and npm's own error
+ * would not say what to do.
  */
 function isLinkedToTemporaryClone() {
   const { _PACOTE_NO_PREPARE_, npm_config_global, npm_config_install_links } = process.env;
@@ -42,7 +49,7 @@ if (isLinkedToTemporaryClone()) {
   process.exit(1);
 }
 
-// `npm ci --omit=dev` runs `prepare` too, and must stay without a compiler.
+// `npm ci --omit=dev` runs `prepare` too, and must not install a compiler.
 if (!isLean() || ['pack', 'publish'].includes(process.env.npm_command)) {
   rmSync(DIST, { recursive: true, force: true });
   await compile(new URL('tsconfig.json', import.meta.url));

@@ -1,5 +1,5 @@
-// Writes the server's bundle (server-bundle.ts), from the sources of a checkout or from what the
-// build has compiled of them.
+// Writes the server bundle, one JavaScript file per busy thread (server-bundle.ts says why). The
+// input is a checkout's sources, or the compiled files in dist/.
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { isAbsolute, relative, sep } from 'node:path';
@@ -47,7 +47,10 @@ async function bundle(entry: URL): Promise<string> {
   return output[0].code;
 }
 
-/** A module still finds the files that lie beside its source. */
+/**
+ * Loads a module for the bundler, and rewrites `import.meta.url` to the module's original location,
+ * so that it still finds the files beside it. Returns null for a path that is not absolute.
+ */
 function load(path: string): string | null {
   if (!isAbsolute(path)) return null;
   const ownUrl = `new URL(${JSON.stringify(fromBundle(path))}, import.meta.url).href`;
@@ -64,7 +67,10 @@ function fromBundle(path: string): string {
   return relative(fileURLToPath(SERVER_BUNDLE), path).replaceAll(sep, '/');
 }
 
-/** Servers that start together each write the bundle, and none may read half a file. */
+/**
+ * Writes a file of the server bundle atomically, because servers that start together each write the
+ * bundle, and none may read a partial file.
+ */
 function replace(name: string, text: string): void {
   const unfinished = new URL(`${name}.${process.pid}.tmp`, SERVER_BUNDLE);
   writeFileSync(unfinished, text, { flush: true });

@@ -1,4 +1,4 @@
-/** How the user calls this program, for texts that give a command to copy. */
+/** The way in which the user invokes this program, for messages that print a command to copy. */
 export const COMMAND = commandOfUser();
 
 function commandOfUser(): string {

@@ -9,7 +9,10 @@ export function hasCompiler() {
   return existsSync(TSC);
 }
 
-/** Runs tsc, which a fresh clone installs first. Ends the process if the sources don't compile. */
+/**
+ * Runs tsc on a project, after installing the dependencies if tsc is missing. Exits the process if
+ * compilation fails.
+ */
 export async function compile(configUrl) {
   if (!hasCompiler()) await bootstrap();
   const args = [TSC, '--project', fileURLToPath(configUrl)];

@@ -1,21 +1,24 @@
-// All files that the program reaches by URL, where neither the compiler nor a bundler sees that
-// they are needed. The build puts those into the installed package that the compiler didn't.
+// Every file that the program loads by URL, where neither the compiler nor a bundler can see the
+// dependency. The build copies into the package those that it does not compile.
 
 const ROOT = new URL('../', import.meta.url);
 
-/** A checkout runs its sources; the installed package has JavaScript made of them. */
+/** The extension of code files: `.ts` in a checkout, `.js` in the installed package. */
 const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
 
-/** The bundler defines this. */
+/** Defined by the bundler, and so only in code that runs from the server bundle. */
 declare const IN_SERVER_BUNDLE: true | undefined;
 
 const code = (path: string) => new URL(`${path}${ENDING}`, ROOT);
 
-/** A server that runs from its bundle takes the threads from there too. */
+/**
+ * Returns a worker thread's entry point: `name`.js in the server bundle if this code runs from that
+ * bundle, and otherwise the module at `path`.
+ */
 const thread = (name: string, path: string) =>
   typeof IN_SERVER_BUNDLE === 'undefined' ? code(path) : new URL(`${name}.js`, SERVER_BUNDLE);
 
-/** The command itself, which runs its servers as processes of their own. */
+/** Entry point of the `evenkeel` command, for starting it as a child process, such as a server. */
 export const MAIN = code('cmd/main');
 export const PLAN_CHILD = code('tools/swarm/plan-child');
 
@@ -37,25 +40,31 @@ export const SMALL_CLIENT_WORKER = code('bench/runner/small-client-worker');
 export const CUSTOMERS_WORKER = code('bench/day/customers-worker');
 export const WORK_WORKER = code('bench/day/work-worker');
 
-/** Each bundle for auditors gets a copy of these two. */
+/** The standalone verifier, which is copied into every audit bundle. */
 export const VERIFIER = new URL('ledger/audit/bundle/verify.mjs', ROOT);
+/** The instructions for auditors, which are copied into every audit bundle. */
 export const BUNDLE_README = new URL('ledger/audit/bundle/README.txt', ROOT);
 
-/** `init` gives each machine a copy of this file. */
+/** The systemd unit that `init` writes for each machine. */
 export const SYSTEMD_UNIT = new URL('deploy/systemd/evenkeel.service', ROOT);
 
-/** `bank demo` has its interest worked out by a copy of this program, and of its modules. */
+/**
+ * The Python program with which `bank demo` recomputes interest independently. It is copied into
+ * the demo's output folder, with its modules.
+ */
 export const INTEREST_PROGRAM = new URL('bench/bank/interest.py', ROOT);
 export const INSTALMENTS_PROGRAM = new URL('bench/bank/instalments.py', ROOT);
 export const DEPOSITS_PROGRAM = new URL('bench/bank/deposits.py', ROOT);
 
-/** Servers hand these to browsers, with the modules that lie beside them. */
+/**
+ * The web console's main module, which servers send to browsers along with the modules beside it.
+ */
 export const CONSOLE_MAIN = code('server/console/main');
 export const CONSOLE_STYLE = new URL('server/console/style.css', ROOT);
 
-/** The OpenAPI document takes its descriptions from the comments of these files. */
+/** The ledger API's definition, whose comments become the descriptions of the OpenAPI document. */
 export const LEDGER_PROTO = new URL('proto/evenkeel/v1/ledger.proto', ROOT);
 export const BANK_PROTO = new URL('proto/evenkeel/v1/bank.proto', ROOT);
 
-/** `bench calibrate` writes this file anew. */
+/** The simulator's cost model, which `bench calibrate` rewrites. */
 export const COSTS = new URL('sim/world/costs.json', ROOT);

@@ -3,7 +3,7 @@ import whole from '../package.json' with { type: 'json' };
 import lock from '../package-lock.json' with { type: 'json' };
 import client from './client/package.json' with { type: 'json' };
 
-it('gives the client the version of the whole, and the one dependency that it is tested with', () => {
+it("gives the client package the root's version, and the one dependency that it is tested with", () => {
   const name = '@bufbuild/protobuf';
   expect(client.version).toBe(whole.version);
   expect(client.dependencies).toEqual({ [name]: whole.dependencies[name] });

@@ -1,5 +1,5 @@
-// V8 folds the constants of a file into the code that uses them, but reads an imported one from
-// memory each time. So each busy thread of a server runs from one file that holds all of its code.
+// V8 inlines a module's own constants into optimized code, but loads imported ones from memory each
+// time. So each busy thread of a server runs from a single bundled file.
 
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -7,7 +7,10 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { BUNDLER, SERVER_BUNDLE, SERVER_MAIN } from './files.ts';
 
-/** This file has the digests of a bundle's sources and of its own files, by their paths from there. */
+/**
+ * Name of the file in the server bundle's folder that maps each source and output, by relative
+ * path, to its SHA-256. It reveals a stale bundle.
+ */
 export const DIGESTS_FILE = 'digests.json';
 const BUNDLING_MS_MAX = 60_000;
 
@@ -16,12 +19,12 @@ export function digestOf(text: string): string {
 }
 
 /**
- * Gives the file that a server begins with. The installed package comes with its bundle, and a
- * checkout makes a new one whenever its sources have changed. One that can't, as it is read-only or
- * lacks the tools, runs its sources: a bundle of other sources must never run.
+ * Returns a server's entry point: the bundled one if possible. The installed package ships with it,
+ * and a checkout rebuilds it when its sources have changed. If that fails, as in a read-only
+ * checkout or without the bundler, the sources run instead, because a stale bundle must never run.
  */
 export function serverMain(): URL {
-  // Breakpoints are set in the sources.
+  // Under a debugger, run the sources, where the breakpoints are.
   if (/--inspect/.test([...process.execArgv, process.env.NODE_OPTIONS].join(' ')))
     return SERVER_MAIN;
   const isCheckout = SERVER_MAIN.href.endsWith('.ts');
@@ -35,11 +38,14 @@ function isCurrent(): boolean {
     const digests = JSON.parse(read(DIGESTS_FILE)) as Record<string, string>;
     return Object.entries(digests).every(([path, digest]) => digestOf(read(path)) === digest);
   } catch {
-    return false; // There is no bundle yet, or one of those files is gone.
+    return false; // There is no bundle yet, or a listed file is missing.
   }
 }
 
-/** The bundler gets a process of its own, so that its threads and memory don't stay in the server. */
+/**
+ * Rebuilds the server bundle, and returns whether that succeeded. The bundler runs in a child
+ * process, so that its threads and memory don't stay in the server.
+ */
 function tryToBundle(): boolean {
   try {
     const options = { stdio: 'ignore', timeout: BUNDLING_MS_MAX } as const;

@@ -1,11 +1,11 @@
-// Makes `npm start` and `npm test` work from a bare checkout, on whatever Node the machine has:
-// installs the locked dependencies when they are missing or stale (among them the Node that runs
-// everything else), then runs the given command with that Node first on PATH.
+// Makes `npm start` and `npm test` work from a bare checkout, on whatever Node the machine has. It
+// installs the locked dependencies, including a pinned Node, if they are missing or stale. Then it
+// runs the given command with that Node first on PATH.
 //
 //   node scripts/bootstrap.mjs node cmd/main.ts demo
 //
-// Plain JavaScript without dependencies, for Node 18 and later. Only the command writes to stdout:
-// machine output stays clean. Progress and errors go to stderr.
+// Plain JavaScript without dependencies, for Node 18 and later. Progress and errors go to stderr,
+// so that stdout has only the command's output.
 import { spawn } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';
 import {
@@ -31,22 +31,24 @@ const LOCK = join(ROOT, '.evenkeel-bootstrap.lock');
 
 const LOCK_POLL_MS = 250;
 const LOCK_BEAT_MS = 2_000;
-/** A holder that has not touched its lock for this long is dead, or its machine is. */
+/** Age at which the install lock counts as abandoned. A live holder touches it every 2 s. */
 const LOCK_STALE_MS = 60_000;
-/** Long enough for an install over a slow line; after it the wait ends with an error. */
+/**
+ * Maximum wait for another process's install lock. It allows for an install over a slow network.
+ */
 const LOCK_WAIT_MS_MAX = 900_000;
-/** Of npm's output, kept for the error message. */
+/** How much of the end of a child's output is kept for the error message. */
 const OUTPUT_CHARS_MAX = 20_000;
 
 const onWindows = process.platform === 'win32';
 
-/** Installs what is missing. Returns at once when node_modules is known to match the lock file. */
+/** Installs the dependencies and the pinned Node, unless node_modules matches package-lock.json. */
 export async function bootstrap() {
   if (isStamped()) return;
   if (await isReady()) return writeStamp();
   const release = await acquireLock();
   try {
-    if (isStamped()) return; // another bootstrap did the work while this one waited
+    if (isStamped()) return; // another process installed while this one waited
     const startMs = Date.now();
     if (!isTreeCurrent()) {
       note('installing dependencies (npm ci), the first time takes about half a minute');
@@ -69,18 +71,18 @@ export async function bootstrap() {
 }
 
 /**
- * Runs the command as a child and ends as it ends: same exit code, or same signal.
+ * Runs a command as a child, with the pinned Node first on PATH, and exits with its code or signal.
  *
- * In a terminal Ctrl-C reaches the whole process group, so the child has its SIGINT already: this
- * process only has to outlive it. Elsewhere signals arrive here alone and are handed on. A child may
- * still see one request twice (npm hands signals on as well): its handlers must bear that.
+ * Signals are forwarded, except in a terminal those that reach the whole process group anyway, such
+ * as Ctrl-C. The child may still get a signal twice, because npm forwards them too, and its
+ * handlers must tolerate that.
  */
 export function run([command, ...args]) {
   const path = [BIN, withoutModuleBins(process.env.PATH ?? '')].join(delimiter);
   const inTerminal = process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
   const fromTerminal = new Set(['SIGINT', 'SIGQUIT', 'SIGHUP']);
   const handled = ['SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGTERM', 'SIGUSR2'];
-  // Before the child starts, so that there is no moment at which a signal would end this process alone.
+  // Set the handlers before the child starts, so that no signal can orphan it.
   for (const signal of handled) {
     process.on(signal, () => {
       if (!(inTerminal && fromTerminal.has(signal))) child.kill(signal);
@@ -104,9 +106,12 @@ export function run([command, ...args]) {
   });
 }
 
-// --- does node_modules match? ---
+// --- checking node_modules ---
 
-/** What the stamp must hold: it changes with the lock file and with the kind of machine. */
+/**
+ * Returns the content that the stamp file has after a complete install: the hash of
+ * package-lock.json, the platform and the architecture.
+ */
 function expectedStamp() {
   const lock = createHash('sha256')
     .update(readFileSync(join(ROOT, 'package-lock.json')))
@@ -126,7 +131,10 @@ function writeStamp() {
   }
 }
 
-/** True after `npm ci --omit=dev`: all that a server needs is there, but no tools and no Node. */
+/**
+ * Whether node_modules is as `npm ci --omit=dev` leaves it: with all runtime dependencies, but
+ * without the development tools and the pinned Node.
+ */
 export function isLean() {
   return !existsSync(join(MODULES, 'node')) && isTreeCurrent({ omitDev: true });
 }
@@ -136,8 +144,8 @@ async function isReady() {
 }
 
 /**
- * True when npm's own record of the installed tree says what the lock file says: after an
- * `npm install` by hand there is nothing to do, and nothing is torn down under running programs.
+ * Whether npm's record of the installed packages matches package-lock.json. If so, as after a
+ * manual `npm install`, `npm ci` is skipped, which would delete files under running programs.
  */
 function isTreeCurrent({ omitDev = false } = {}) {
   try {
@@ -147,9 +155,9 @@ function isTreeCurrent({ omitDev = false } = {}) {
     return Object.entries(locked).every(([path, entry]) => {
       if (path === '' || (omitDev && entry.dev === true)) return true;
       const found = installed[path];
-      // Builds for other platforms are locked, though not installed here.
+      // The lock file also lists builds for other platforms, which are not installed here.
       if (found === undefined) return entry.optional === true || isForOtherPlatform(entry);
-      // A tree copied from another kind of machine.
+      // node_modules was copied from another platform.
       if (isForOtherPlatform(entry)) return false;
       const isSame = found.version === entry.version && found.integrity === entry.integrity;
       return isSame && existsSync(join(ROOT, path));
@@ -176,8 +184,8 @@ async function hasPinnedNode() {
 // --- npm ---
 
 async function npm(args) {
-  // The flags win over whatever the caller's npm, environment or user configuration says: the
-  // pinned Node is a dev dependency, native builds are optional ones, and errors must be readable.
+  // These flags override the caller's npm configuration: the pinned Node is a dev dependency,
+  // native builds are optional dependencies, and errors must be readable.
   const flags = [
     '--include=dev',
     '--include=optional',
@@ -188,9 +196,9 @@ async function npm(args) {
   ];
   const env = {
     ...process.env,
-    // npm may have put node_modules/.bin on PATH; the Node there goes away while npm ci runs.
+    // npm may have put node_modules/.bin on PATH, but `npm ci` deletes the Node there.
     PATH: withoutModuleBins(process.env.PATH ?? ''),
-    // A build inherits these from `npm install -g` and from `npm pack --dry-run`.
+    // A build would inherit these from `npm install -g` and from `npm pack --dry-run`.
     npm_config_global: 'false',
     npm_config_dry_run: 'false',
   };
@@ -202,7 +210,10 @@ async function npm(args) {
 
 let runningChild = null;
 
-/** Runs a program with its output kept back. Never rejects: a program that is not there is code 127. */
+/**
+ * Runs a program, and resolves with its exit code (or signal) and the end of its output. Never
+ * rejects: a program that cannot be started yields code 127.
+ */
 function capture(command, args, env) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
@@ -237,12 +248,14 @@ function withoutModuleBins(path) {
     .join(delimiter);
 }
 
-// --- one bootstrap at a time ---
+// --- the install lock ---
 
 /**
- * The lock is a folder with its owner's token inside, moved into place by one rename, which fails
- * while another non-empty folder is there. A stale lock is moved aside to a name made from its own
- * token: of several waiters only one can do that, and none can move away a newer lock by mistake.
+ * Waits for the lock that lets only one process install, and returns a function that releases it.
+ *
+ * The lock is a folder that contains its owner's token. It is taken by an atomic rename, which
+ * fails while another non-empty folder is there. A stale lock is renamed to a name derived from its
+ * token, so only one waiter can break it, and none can remove a newer lock by mistake.
  */
 async function acquireLock() {
   const token = `${hostname()}-${process.pid}-${randomUUID()}`;
@@ -252,11 +265,11 @@ async function acquireLock() {
   const release = () => {
     clearInterval(beat);
     for (const [signal, handler] of handlers) process.removeListener(signal, handler);
-    // Removing it in place would first empty it, and a waiter's rename succeeds on an empty folder.
+    // Rename first: deleting in place would empty the folder, and a waiter's rename then succeeds.
     if (readText(join(LOCK, 'owner')) === token) move(LOCK, staged);
     for (const path of leftovers) rmSync(path, { recursive: true, force: true });
   };
-  // Stopped in the middle: take npm down too and leave no lock behind.
+  // When interrupted, stop npm too and release the lock.
   const handlers = ['SIGINT', 'SIGTERM', 'SIGHUP'].map((signal) => {
     const handler = () => {
       runningChild?.kill(signal);
@@ -291,14 +304,16 @@ async function acquireLock() {
     try {
       utimesSync(join(LOCK, 'owner'), now, now);
     } catch {
-      // Removed by hand: nothing to keep alive.
+      // The lock was removed by hand, so there is nothing to refresh.
     }
   }, LOCK_BEAT_MS);
   beat.unref();
   return release;
 }
 
-/** False when something is in the way, or was moved by another meanwhile. */
+/**
+ * Renames a lock folder. Returns false if the target exists, or another process has moved the lock.
+ */
 function move(from, to) {
   try {
     renameSync(from, to);
@@ -327,7 +342,7 @@ function isStale(owner) {
   }
 }
 
-// --- small things ---
+// --- utilities ---
 
 function readText(path) {
   try {

@@ -1,13 +1,13 @@
 #!/usr/bin/env node
-// The command `evenkeel`, both of a checkout and of the installed package. Older Nodes must be able
-// to read this file, for it tells them which one is needed.
+// The `evenkeel` executable, for both a checkout and the installed package. Older Node versions
+// must be able to parse this file, so that it can report which version is needed.
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 const SOURCES = new URL('../cmd/main.ts', import.meta.url);
 const BUILT = new URL('../dist/cmd/main.js', import.meta.url);
 
-// This is `engines` of package.json. SQLite's addon crashes before Node 22.14, TypeScript runs from
+// Mirrors `engines` in package.json. SQLite's addon crashes before Node 22.14, TypeScript runs from
 // 22.18 on, and `process.threadCpuUsage` came with 22.19.
 const [major, minor] = process.versions.node.split('.').map(Number);
 const isSupported = major >= 24 || (major === 22 && minor >= 19);
@@ -15,13 +15,16 @@ const isSupported = major >= 24 || (major === 22 && minor >= 19);
 if (existsSync(SOURCES)) void runSources();
 else void runPackage();
 
-/** A checkout installs what it needs, a Node too, unless it can run as `--omit=dev` has left it. */
+/**
+ * Runs the command from a checkout's sources, after installing the dependencies and the pinned
+ * Node. After `npm ci --omit=dev`, on a suitable Node, it installs nothing.
+ */
 async function runSources() {
   const { bootstrap, isLean, run } = await import('./bootstrap.mjs');
   const canRun = isSupported && process.features.typescript;
   if (canRun && isLean()) return import(SOURCES.href);
   await bootstrap().catch((error) => fail(`bootstrap failed: ${error.message}`));
-  // These print the same on any Node, and a second process would add half to their time.
+  // These print the same on any Node, and a second process would make them 50 % slower.
   if (canRun && ['--help', '--version'].includes(process.argv[2])) return import(SOURCES.href);
   run(['node', fileURLToPath(SOURCES), ...process.argv.slice(2)]);
 }
