@@ -44,9 +44,9 @@ const F = TransferFlag;
  * a cross-unit transfer started, by booking it or dropping its reservation. Idempotent: a repeat
  * returns `already_complete`.
  *
- * The result has the timestamp at which the transfer was prepared. An expiry, or a post or void
- * that was only announced, is booked already, so only its crossing is closed. `amount` is what the
- * deciding unit booked of a transfer that balances both sides.
+ * The result has the timestamp at which the transfer was prepared. An expiry, or an imported post
+ * or void, is booked here already, so only its crossing is closed. `amount` is what the deciding
+ * unit booked of a transfer that balances both sides.
  */
 export function complete(
   state: LedgerState,

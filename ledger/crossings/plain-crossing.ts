@@ -35,7 +35,9 @@ import { addToColumn, bookRow } from '../transfers/posting.ts';
 import { mustWait } from '../transfers/undecided.ts';
 import { copy, isZero } from '../u128.ts';
 
+// Local aliases: V8 compiles their fields to constants, but loads those of an import on each use.
 const W = TransferWord;
+const Hot = HotWord;
 const E = EarmarkWord;
 const CLOSED_OR_BLOCKED = AccountFlag.closed | BLOCKED;
 /** The transfer flags that rule out the fast path: all except `noted`. */
@@ -67,7 +69,7 @@ export function openIfPlain(
   const row = accounts.offsetOf(debit);
   if (debitLimitStatus(page, row, words, amount) !== OK) return false;
   state.prepares = true;
-  const isBusy = (page[row + HotWord.earmarks]! | state.earlier) !== 0;
+  const isBusy = (page[row + Hot.earmarks]! | state.earlier) !== 0;
   if (isBusy && mustWait(state, 0, debit, NO_ACCOUNT, words, amount)) return false;
 
   const asks = state.wantsBalances ? OpenFlag.balances : 0;
@@ -107,11 +109,11 @@ export function decideIfPlain(
   const row = accounts.offsetOf(credit);
   if (creditLimitStatus(page, row, words, amount) !== OK) return false;
   state.prepares = false;
-  const isBusy = (page[row + HotWord.earmarks]! | state.earlier) !== 0;
+  const isBusy = (page[row + Hot.earmarks]! | state.earlier) !== 0;
   if (isBusy && mustWait(state, 0, NO_ACCOUNT, credit, words, amount)) return false;
 
-  addToColumn(state, clearing, HotWord.debitsPosted, words, amount);
-  addToColumn(state, credit, HotWord.creditsPosted, words, amount);
+  addToColumn(state, clearing, Hot.debitsPosted, words, amount);
+  addToColumn(state, credit, Hot.creditsPosted, words, amount);
   outcome.takeTimestamp(words, at + W.timestamp);
   const serial = ids.addRow(hash);
   bookRow(state, serial, words, at, clearing, credit, RowKind.creditSide, channel.otherUnit, time);
@@ -148,8 +150,8 @@ export function completeIfPlain(
   const clearing = pool.accountOf(place, false);
   const amount = record + W.amount;
   changeEarmarks(state, debit, clearing, -1, words, amount);
-  addToColumn(state, debit, HotWord.debitsPosted, words, amount);
-  addToColumn(state, clearing, HotWord.creditsPosted, words, amount);
+  addToColumn(state, debit, Hot.debitsPosted, words, amount);
+  addToColumn(state, clearing, Hot.creditsPosted, words, amount);
   outcome.crossing(channel.otherUnit, sequence);
   outcome.takeTimestamp(words, record + W.timestamp);
   const serial = state.ids.addRowOfOpen(hash, place);
@@ -178,12 +180,12 @@ function plainClearing(
   const page = accounts.pageOf(own);
   const row = accounts.offsetOf(own);
   const isOrdinary =
-    page[row + HotWord.ledger] === ledger &&
+    page[row + Hot.ledger] === ledger &&
     !accountHas(page, row, CLOSED_OR_BLOCKED) &&
     !mayBeInAnyUnit(words, at + W.debitAccountId) &&
     !mayBeInAnyUnit(words, at + W.creditAccountId);
   if (!isOrdinary) return NO_ACCOUNT;
-  if (channel.clearing < 0 || accounts.wordOf(channel.clearing, HotWord.ledger) !== ledger) {
+  if (channel.clearing < 0 || accounts.wordOf(channel.clearing, Hot.ledger) !== ledger) {
     channel.clearing = findClearing(state, ledger, channel.otherUnit, 0);
   }
   const { clearing } = channel;
@@ -191,7 +193,7 @@ function plainClearing(
   const clearingPage = accounts.pageOf(clearing);
   const clearingRow = accounts.offsetOf(clearing);
   const sums = state.earmarks.words;
-  const place = clearingPage[clearingRow + HotWord.earmarks]!;
+  const place = clearingPage[clearingRow + Hot.earmarks]!;
   const high =
     words[at + W.amount + 3]! |
     highWords(page, row) |
@@ -203,10 +205,10 @@ function plainClearing(
 
 function highWords(page: Uint32Array, row: number): number {
   return (
-    page[row + HotWord.debitsPending + 3]! |
-    page[row + HotWord.debitsPosted + 3]! |
-    page[row + HotWord.creditsPending + 3]! |
-    page[row + HotWord.creditsPosted + 3]!
+    page[row + Hot.debitsPending + 3]! |
+    page[row + Hot.debitsPosted + 3]! |
+    page[row + Hot.creditsPending + 3]! |
+    page[row + Hot.creditsPosted + 3]!
   );
 }
 

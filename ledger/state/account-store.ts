@@ -1,6 +1,6 @@
 import { BALANCE_ROW_WORDS, BalanceRowWord, copyBalances, withClosedBit } from '../balance-row.ts';
 import { BLOCKED } from '../block.ts';
-import { clearFlags, hasAny, lowHalf, packHalves } from '../fields.ts';
+import { clearFlags, lowHalf, packHalves } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
@@ -45,19 +45,21 @@ export const HotWord = {
   userData64: 28,
   timestamp: 30,
 } as const;
+const { codeAndFlags } = HotWord;
+
 /** Returns the AccountFlag bits of the in-memory account at `row` of `page`. */
 export function accountFlagsAt(page: Uint32Array, row: number): number {
-  return page[row + HotWord.codeAndFlags]! >>> 16;
+  return page[row + codeAndFlags]! >>> 16;
 }
 
 /** Whether the in-memory account at `row` of `page` has at least one of the AccountFlag `flags`. */
 export function accountHas(page: Uint32Array, row: number, flags: number): boolean {
-  return hasAny(accountFlagsAt(page, row), flags);
+  return (page[row + codeAndFlags]! & (flags << 16)) !== 0;
 }
 
 /** Replaces the AccountFlag bits of the in-memory account at `row` of `page`. */
 export function setAccountFlags(page: Uint32Array, row: number, flags: number): void {
-  page[row + HotWord.codeAndFlags] = packHalves(lowHalf(page[row + HotWord.codeAndFlags]!), flags);
+  page[row + codeAndFlags] = packHalves(lowHalf(page[row + codeAndFlags]!), flags);
 }
 
 const COLD_USER_DATA_32 = 4;

@@ -1,6 +1,5 @@
 import { hasFlag, isPending } from '../fields.ts';
-import type { AccountHandle } from '../handle.ts';
-import { NO_ACCOUNT } from '../handle.ts';
+import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountFlag, TransferFlag, TransferWord } from '../layout.ts';
 import { accountHas, HotWord } from '../state/account-store.ts';
 import { recordFailedId } from '../state/events.ts';
@@ -23,6 +22,7 @@ const S = TransferStatus;
 export const OK = 0;
 
 const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
+const { debitsMustNotExceedCredits, creditsMustNotExceedDebits } = AccountFlag;
 
 /**
  * Returns the refusal if the transfer at `at` would overflow a balance, or an account's pending and
@@ -80,7 +80,7 @@ export function debitLimitStatus(
   words: Uint32Array,
   amount: number,
 ): number {
-  if (!accountHas(page, row, AccountFlag.debitsMustNotExceedCredits)) return OK;
+  if (!accountHas(page, row, debitsMustNotExceedCredits)) return OK;
   const limit = row + creditsPosted;
   const exceeds = sum3Exceeds(page, row + debitsPending, row + debitsPosted, words, amount, limit);
   return exceeds && !isZero(words, amount) ? S.exceeds_credits : OK;
@@ -93,7 +93,7 @@ export function creditLimitStatus(
   words: Uint32Array,
   amount: number,
 ): number {
-  if (!accountHas(page, row, AccountFlag.creditsMustNotExceedDebits)) return OK;
+  if (!accountHas(page, row, creditsMustNotExceedDebits)) return OK;
   const pending = row + creditsPending;
   const exceeds = sum3Exceeds(
     page,

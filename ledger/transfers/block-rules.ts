@@ -2,7 +2,7 @@ import { BLOCKED, BLOCKING } from '../block.ts';
 import { BALANCING, flagsOf, hasAny } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import { AccountFlag, TransferFlag, TransferWord } from '../layout.ts';
-import { accountHas, HotWord } from '../state/account-store.ts';
+import { accountFlagsAt, accountHas, HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { TransferStatus } from '../status.ts';
 import { isZero } from '../u128.ts';
@@ -38,7 +38,8 @@ export function admissionStatus(
     return wasClosedFirst(debitPage, debit) ? S.debit_account_already_closed : OK;
   }
   const closed = closedStatus(debitPage, debit, creditPage, credit);
-  if (closed !== OK) return closed;
+  const ofBoth = accountFlagsAt(debitPage, debit) | accountFlagsAt(creditPage, credit);
+  if (closed !== OK || !hasAny(ofBoth, BLOCKED)) return closed;
   const moves = hasAny(flags, BALANCING) || !isZero(words, at + TransferWord.amount);
   const stopsDebit = hasAny(flags, F.closingDebit) ? BLOCKED : moves ? debitsBlocked : 0;
   if (accountHas(debitPage, debit, stopsDebit)) return S.debit_account_blocked;

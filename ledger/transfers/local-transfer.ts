@@ -5,8 +5,7 @@
 
 import { isBlocking } from '../block.ts';
 import { isPending, ledgerOf, timeoutOf } from '../fields.ts';
-import type { AccountHandle } from '../handle.ts';
-import { NO_ACCOUNT } from '../handle.ts';
+import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { RowKind, TransferWord } from '../layout.ts';
 import { balances, isImported, resolves } from '../row-kind.ts';

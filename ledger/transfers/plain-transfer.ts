@@ -18,8 +18,11 @@ import { creditLimitStatus, debitLimitStatus, OK } from './amount-rules.ts';
 import { addHistory } from './posting.ts';
 import { mustWait } from './undecided.ts';
 
+// Local aliases: V8 compiles their fields to constants, but loads those of an import on each use.
 const W = TransferWord;
-const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
+const Hot = HotWord;
+const Row = TransferRowWord;
+const { debitsPending, debitsPosted, creditsPending, creditsPosted } = Hot;
 const SPECIAL_ACCOUNT = AccountFlag.history | AccountFlag.closed | BLOCKED;
 
 /**
@@ -62,12 +65,12 @@ export function bookIfPlain(
   const creditPage = accounts.pageOf(credit);
   const c = accounts.offsetOf(credit);
   const ledger = words[at + W.ledger]!;
-  if (debitPage[d + HotWord.ledger] !== ledger || creditPage[c + HotWord.ledger] !== ledger) {
+  if (debitPage[d + Hot.ledger] !== ledger || creditPage[c + Hot.ledger] !== ledger) {
     return false;
   }
   const flags = accountFlagsAt(debitPage, d) | accountFlagsAt(creditPage, c);
   if (hasAny(flags, SPECIAL_ACCOUNT)) return false;
-  const earmarks = debitPage[d + HotWord.earmarks]! | creditPage[c + HotWord.earmarks]!;
+  const earmarks = debitPage[d + Hot.earmarks]! | creditPage[c + Hot.earmarks]!;
   if (earmarks !== 0 || state.earlier !== 0) {
     const amount = at + W.amount;
     if (!state.isSerializable || mustWait(state, 0, debit, credit, words, amount)) return false;
@@ -84,8 +87,8 @@ export function bookIfPlain(
   if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== IdStatus.none) return false;
 
   const sums = accounts.totals.words;
-  const debitSum = debitPage[d + HotWord.total]! + TotalRowWord.debitsPosted;
-  const creditSum = creditPage[c + HotWord.total]! + TotalRowWord.creditsPosted;
+  const debitSum = debitPage[d + Hot.total]! + TotalRowWord.debitsPosted;
+  const creditSum = creditPage[c + Hot.total]! + TotalRowWord.creditsPosted;
   addWithSum(debitPage, d + debitsPosted, sums, debitSum, words, at + W.amount);
   addWithSum(creditPage, c + creditsPosted, sums, creditSum, words, at + W.amount);
   digest.column(debitPage, d + debitsPosted);
@@ -97,24 +100,24 @@ export function bookIfPlain(
   copyRecord(words, at, rows, row);
   rows[row + W.timestamp] = lo;
   rows[row + W.timestamp + 1] = hi;
-  rows[row + TransferRowWord.previousDebit] = debitPage[d + HotWord.latestTransfer]!;
-  rows[row + TransferRowWord.previousDebit + 1] = debitPage[d + HotWord.latestTransfer + 1]!;
-  rows[row + TransferRowWord.previousCredit] = creditPage[c + HotWord.latestTransfer]!;
-  rows[row + TransferRowWord.previousCredit + 1] = creditPage[c + HotWord.latestTransfer + 1]!;
-  rows[row + TransferRowWord.kind] = RowKind.both;
-  rows[row + TransferRowWord.crc] = 0;
-  rows[row + TransferRowWord.rowTimestamp] = lo;
-  rows[row + TransferRowWord.rowTimestamp + 1] = hi;
-  debitPage[d + HotWord.latestTransfer] = lo;
-  debitPage[d + HotWord.latestTransfer + 1] = hi;
-  creditPage[c + HotWord.latestTransfer] = lo;
-  creditPage[c + HotWord.latestTransfer + 1] = hi;
-  const debitCount = (debitPage[d + HotWord.transferCount]! + 1) | 0;
-  const creditCount = (creditPage[c + HotWord.transferCount]! + 1) | 0;
-  debitPage[d + HotWord.transferCount] = debitCount;
-  creditPage[c + HotWord.transferCount] = creditCount;
-  if (debitPage[d + HotWord.changed] === 0) accounts.markChanged(debit);
-  if (creditPage[c + HotWord.changed] === 0) accounts.markChanged(credit);
+  rows[row + Row.previousDebit] = debitPage[d + Hot.latestTransfer]!;
+  rows[row + Row.previousDebit + 1] = debitPage[d + Hot.latestTransfer + 1]!;
+  rows[row + Row.previousCredit] = creditPage[c + Hot.latestTransfer]!;
+  rows[row + Row.previousCredit + 1] = creditPage[c + Hot.latestTransfer + 1]!;
+  rows[row + Row.kind] = RowKind.both;
+  rows[row + Row.crc] = 0;
+  rows[row + Row.rowTimestamp] = lo;
+  rows[row + Row.rowTimestamp + 1] = hi;
+  debitPage[d + Hot.latestTransfer] = lo;
+  debitPage[d + Hot.latestTransfer + 1] = hi;
+  creditPage[c + Hot.latestTransfer] = lo;
+  creditPage[c + Hot.latestTransfer + 1] = hi;
+  const debitCount = (debitPage[d + Hot.transferCount]! + 1) | 0;
+  const creditCount = (creditPage[c + Hot.transferCount]! + 1) | 0;
+  debitPage[d + Hot.transferCount] = debitCount;
+  creditPage[c + Hot.transferCount] = creditCount;
+  if (debitPage[d + Hot.changed] === 0) accounts.markChanged(debit);
+  if (creditPage[c + Hot.changed] === 0) accounts.markChanged(credit);
   if (debitCount % HISTORY_EVERY === 0) addHistory(state, debit, debitPage, d, time);
   if (creditCount % HISTORY_EVERY === 0) addHistory(state, credit, creditPage, c, time);
   state.lastRowLo = lo;

@@ -27,7 +27,10 @@ import type { LedgerState } from '../state/state.ts';
 import { addWithSum, copy, subtract, takeFromSum } from '../u128.ts';
 import { clearWords, copyRecord, copyWords } from '../words.ts';
 
+// Local aliases: V8 compiles their fields to constants, but loads those of an import on each use.
 const W = TransferWord;
+const Hot = HotWord;
+const Row = TransferRowWord;
 const F = TransferFlag;
 
 /**
@@ -35,7 +38,7 @@ const F = TransferFlag;
  * have 5 words, and balances 4.
  */
 function sumOf(column: number): number {
-  return TotalRowWord.debitsPending + ((column - HotWord.debitsPending) >>> 2) * 5;
+  return TotalRowWord.debitsPending + ((column - Hot.debitsPending) >>> 2) * 5;
 }
 
 /**
@@ -52,7 +55,7 @@ export function addToColumn(
   const page = state.accounts.pageOf(handle);
   const row = state.accounts.offsetOf(handle);
   const at = row + column;
-  const sum = page[row + HotWord.total]! + sumOf(column);
+  const sum = page[row + Hot.total]! + sumOf(column);
   addWithSum(page, at, state.accounts.totals.words, sum, amount, amountAt);
   state.digest.column(page, at);
 }
@@ -72,7 +75,7 @@ export function takeFromColumn(
   const row = state.accounts.offsetOf(handle);
   const at = row + column;
   subtract(page, at, amount, amountAt);
-  const sum = page[row + HotWord.total]! + sumOf(column);
+  const sum = page[row + Hot.total]! + sumOf(column);
   takeFromSum(state.accounts.totals.words, sum, amount, amountAt);
   state.digest.column(page, at);
 }
@@ -91,7 +94,7 @@ export function applyToAccounts(
   const { accounts } = state;
   const flags = flagsOf(record, at);
   const isPending = hasAny(flags, F.pending);
-  const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
+  const { debitsPending, debitsPosted, creditsPending, creditsPosted } = Hot;
   addToColumn(state, debit, isPending ? debitsPending : debitsPosted, record, at + W.amount);
   addToColumn(state, credit, isPending ? creditsPending : creditsPosted, record, at + W.amount);
   if (hasAny(flags, F.closingDebit) && !accounts.isClearing(debit)) setClosed(state, debit, true);
@@ -105,7 +108,7 @@ export function setClosed(state: LedgerState, handle: AccountHandle, closed: boo
   const row = state.accounts.offsetOf(handle);
   const others = accountFlagsAt(page, row) & ~AccountFlag.closed;
   setAccountFlags(page, row, closed ? others | AccountFlag.closed : others);
-  const word = page[row + HotWord.codeAndFlags]!;
+  const word = page[row + Hot.codeAndFlags]!;
   // Older rule versions set the top bit of this word on an earmarked account, and their digests
   // include it.
   const isMarked = !state.isSerializable && state.earmarks.count(handle, EarmarkWord.newSides) > 0;
@@ -190,17 +193,17 @@ export function bookRow(
   copyRecord(record, recordAt, rows, row);
   rows[row + W.timestamp] = outcome.timestampLo;
   rows[row + W.timestamp + 1] = outcome.timestampHi;
-  rows[row + TransferRowWord.kind] = packHalves(leg, otherUnit);
-  rows[row + TransferRowWord.crc] = 0;
-  rows[row + TransferRowWord.rowTimestamp] = time.lo;
-  rows[row + TransferRowWord.rowTimestamp + 1] = time.hi;
+  rows[row + Row.kind] = packHalves(leg, otherUnit);
+  rows[row + Row.crc] = 0;
+  rows[row + Row.rowTimestamp] = time.lo;
+  rows[row + Row.rowTimestamp + 1] = time.hi;
   const debitPage = accounts.pageOf(debit);
   const debitAt = accounts.offsetOf(debit);
-  link(debitPage, debitAt, rows, row + TransferRowWord.previousDebit, time);
+  link(debitPage, debitAt, rows, row + Row.previousDebit, time);
   settle(state, debit, debitPage, debitAt, time);
   const creditPage = accounts.pageOf(credit);
   const creditAt = accounts.offsetOf(credit);
-  link(creditPage, creditAt, rows, row + TransferRowWord.previousCredit, time);
+  link(creditPage, creditAt, rows, row + Row.previousCredit, time);
   settle(state, credit, creditPage, creditAt, time);
   state.lastRowLo = time.lo;
   state.lastRowHi = time.hi;
@@ -217,13 +220,13 @@ function link(
   previousAt: number,
   time: EventTime,
 ): void {
-  const latest = account + HotWord.latestTransfer;
+  const latest = account + Hot.latestTransfer;
   rows[previousAt] = page[latest]!;
   rows[previousAt + 1] = page[latest + 1]!;
   page[latest] = time.lo;
   page[latest + 1] = time.hi;
   // The count wraps around at 2^32, which is a multiple of HISTORY_EVERY.
-  page[account + HotWord.transferCount]! += 1;
+  page[account + Hot.transferCount]! += 1;
 }
 
 /**
@@ -237,8 +240,8 @@ function settle(
   account: number,
   time: EventTime,
 ): void {
-  if (page[account + HotWord.changed] === 0) state.accounts.markChanged(handle);
-  const isNth = (page[account + HotWord.transferCount]! & (HISTORY_EVERY - 1)) === 0;
+  if (page[account + Hot.changed] === 0) state.accounts.markChanged(handle);
+  const isNth = (page[account + Hot.transferCount]! & (HISTORY_EVERY - 1)) === 0;
   const isRecorded = accountHas(page, account, AccountFlag.history);
   if (isNth || isRecorded) addHistory(state, handle, page, account, time);
 }
@@ -255,7 +258,7 @@ export function addHistory(
   words[at + HistoryRowWord.handle] = handle;
   words[at + HistoryRowWord.rowTimestamp] = time.lo;
   words[at + HistoryRowWord.rowTimestamp + 1] = time.hi;
-  copyWords(page, row + HotWord.debitsPending, words, at + HistoryRowWord.balances, BALANCES_WORDS);
+  copyWords(page, row + Hot.debitsPending, words, at + HistoryRowWord.balances, BALANCES_WORDS);
 }
 
 /**
@@ -295,7 +298,7 @@ export function noteResolved(
   p: number,
   to: PendingState,
 ): void {
-  const timestamp = p + TransferRowWord.rowTimestamp;
+  const timestamp = p + Row.rowTimestamp;
   const lo = pending[timestamp]!;
   const hi = pending[timestamp + 1]!;
   const expires = timeoutOf(pending, p) !== 0 && rowKindOf(pending, p) !== RowKind.creditSide;
