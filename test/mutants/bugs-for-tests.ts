@@ -577,7 +577,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'isUndecided',
       find: '? !isQuiet : amount <= most',
       replace: '? false : amount <= most',
-      test: 'keeps the money that it was found to have from an overdrawing debit',
+      test: 'protects its earmarked money from an overdrawing debit',
     },
   ],
   'spare units': [
