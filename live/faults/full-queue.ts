@@ -20,18 +20,25 @@ export interface FullQueue {
 export async function fillQueue(address: string): Promise<FullQueue> {
   const { hostname: host, port } = new URL(`http://${address}`);
   let standing = 0;
+  let hasFailed = false;
   const sockets = Array.from({ length: CONNECTIONS }, () => {
     const socket = connect({ host, port: Number(port) });
-    socket.on('error', () => {});
+    socket.on('error', () => {
+      hasFailed = true;
+    });
     return socket.on('connect', () => {
       standing += 1;
     });
   });
-  for (let before = 0; standing === 0 || standing !== before; await sleep(STILL_MS)) {
+  for (
+    let before = 0;
+    (standing === 0 && !hasFailed) || standing !== before;
+    await sleep(STILL_MS)
+  ) {
     before = standing;
   }
   return {
-    isFull: standing < CONNECTIONS,
+    isFull: standing > 0 && standing < CONNECTIONS,
     release: () => {
       for (const socket of sockets) socket.destroy();
     },
