@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { MisuseError } from './exit.ts';
-import { parseAmount, parseDuration, parseId, parseLedger } from './parse.ts';
+import { parseAmount, parseDuration, parseId, parseLedger, parseShare } from './parse.ts';
 
 const EUR = { number: 978, currency: 'EUR', scale: 2 };
 const POINTS = { number: 7, currency: 'Points', scale: 0 };
@@ -85,5 +85,15 @@ describe('a duration', () => {
 
   it.each(['', '0s', '5', '5 s', '-1s', '0.1ms', '1d'])('refuses %j', (text) => {
     expect(() => parseDuration('--duration', text)).toThrow(MisuseError);
+  });
+});
+
+describe('a share', () => {
+  it('is a number from 0 to 1', () => {
+    expect(['0', '0.25', '1'].map((text) => parseShare('--hot', text))).toEqual([0, 0.25, 1]);
+  });
+
+  it.each(['', ' ', '1.5', 'half'])("is not '%s'", (text) => {
+    expect(() => parseShare('--hot', text)).toThrow(MisuseError);
   });
 });

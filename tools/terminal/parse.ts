@@ -119,7 +119,7 @@ export function parseAmount(text: string, ledger: Ledger, what = 'amount'): bigi
 
 export function parseShare(what: string, text: string): number {
   const share = Number(text);
-  if (share >= 0 && share <= 1) return share;
+  if (text.trim() !== '' && share >= 0 && share <= 1) return share;
   throw new MisuseError(`${what} takes a share from 0 to 1, got '${text}'`);
 }
 
