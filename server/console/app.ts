@@ -16,11 +16,18 @@ import { useNewSignIn } from './views/sign-in.ts';
 
 interface Props {
   readonly format: Format;
-  /** The page's policy lets it call the consoles at these addresses. */
+  /**
+   * The host:port of each server's console that the page's Content Security Policy allows it to
+   * call.
+   */
   readonly addresses: readonly string[];
   readonly isProxied: boolean;
 }
 
+/**
+ * The console's root component. It polls the cluster, and renders the header, banners and current
+ * view.
+ */
 export function App({ format, addresses, isProxied }: Props): Markup {
   const route = useRoute();
   const consolesWith = (token: string) =>
@@ -29,7 +36,8 @@ export function App({ format, addresses, isProxied }: Props): Markup {
   const sight = useSight(consoles);
   useNewSignIn(sight, isProxied);
   const { viewer } = sight;
-  // Nothing that was read with other rights stays on the page.
+  // A change of viewer or rights creates a new session, so that nothing read with the old rights
+  // stays on the page.
   const rights = JSON.stringify(viewer);
   const session = useMemo(
     () =>
@@ -68,7 +76,10 @@ export function App({ format, addresses, isProxied }: Props): Markup {
     </footer>`;
 }
 
-/** Whatever keeps the bank from booking comes before the view. */
+/**
+ * Returns the banner above every view, if any: no server answers, units cannot commit, or there are
+ * no accounts yet.
+ */
 function bannerOf({ refusal, picture, outage }: Sight): Markup {
   if (refusal !== null) {
     const old = picture === null ? '' : ' What you see is out of date.';
@@ -94,7 +105,10 @@ function header({ view }: Route, { viewer, picture }: Sight): Markup {
   </header>`;
 }
 
-/** A browser on the server's machine has a name without being asked, but mostly one without roles. */
+/**
+ * Returns a notice that the viewer has no role, with a link to identify as someone else. That is
+ * common on the server's own machine, where a browser is identified without signing in.
+ */
 function nameWanted({ viewer }: Sight): Markup {
   if (viewer === null || viewer.roles.length > 0) return null;
   return html`<p class="note">
@@ -113,7 +127,10 @@ function useSight(consoles: Consoles): Sight {
   return seen.consoles === consoles ? seen.sight : BLIND;
 }
 
-/** A new view gets the focus, as a new page would. A form that only asks anew keeps it. */
+/**
+ * Returns the current route, from the URL's fragment. A new view or id gets the keyboard focus, as
+ * a new page would. If only the query changes, the focus stays.
+ */
 function useRoute(): Route {
   const [route, setRoute] = useState(() => routeOf(location.hash));
   const isFirst = useRef(true);
@@ -128,7 +145,7 @@ function useRoute(): Route {
     if (!isFirst.current) focusHeading();
     isFirst.current = false;
   }, [route.view, route.id]);
-  // A field keeps what was typed, so after Back it would stand above the answer to something else.
+  // Fields keep what was typed, so after Back they would no longer match the results below them.
   useLayoutEffect(() => {
     for (const form of document.forms) form.reset();
   }, [route]);

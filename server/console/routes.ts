@@ -19,15 +19,18 @@ import type { Session } from './parts/session.ts';
 import { LedgersView } from './views/ledgers.ts';
 import { membersView } from './views/members.ts';
 
-/** The address behind `#`, such as /account/7?at=2026-01-31T12:00, is all that a view depends on. */
+/**
+ * The parsed URL fragment, such as `#/account/7?at=2026-01-31T12:00`. It alone determines what is
+ * shown.
+ */
 export interface Route {
   readonly view: string;
-  /** This is the rest of the path, such as the ledger and the party in /borrower/7/12. */
+  /** The path after the view's name, such as `7/12` (ledger and customer) in `/borrower/7/12`. */
   readonly id: string;
   readonly query: URLSearchParams;
 }
 
-/** Each tab leads to the first of its views. */
+/** The navigation tabs, each with the views that belong to it. A tab links to its first view. */
 export const TABS = [
   { name: 'Cluster', views: [''] },
   { name: 'Accounts', views: ['accounts', 'find', 'account'] },
@@ -61,7 +64,7 @@ export function routeOf(hash: string): Route {
   };
 }
 
-/** An IBAN is often pasted with its spaces. */
+/** Percent-decodes a path, such as an IBAN pasted with spaces. Returns malformed text unchanged. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -70,18 +73,21 @@ function decoded(text: string): string {
   }
 }
 
-/** Only these views show figures as they come. */
+/** Whether the route's view shows live metrics, and so must be rendered again after every poll. */
 export function isLive({ view }: Route): boolean {
   return view === '' || view === 'members';
 }
 
-/** A unit of which no copy is seen says nothing of the epochs. */
+/**
+ * Returns the newest epoch (balance snapshot) that all units have sealed, or 0 if there is none.
+ * Units with no reachable replica are ignored.
+ */
 export function newestEpochOf({ picture }: Sight): number {
   const epochs = picture?.units.filter(({ leader }) => leader !== null).map(({ epoch }) => epoch);
   return epochs?.length ? Math.min(...epochs) : 0;
 }
 
-/** Gives a view of the cluster, of which `sight` must have a picture. */
+/** Renders the view that the route names. `state.picture` must not be null. */
 export function viewOf({ view, id, query }: Route, session: Session, sight: Sight): Markup {
   const asked = (name: string) => query.get(name) ?? '';
   const withControlRecords = asked('all') !== '';

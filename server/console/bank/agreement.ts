@@ -12,7 +12,10 @@ export function earlyText(early: string): string {
   return early === 'last' ? 'shortens the term' : 'fills the next instalments';
 }
 
-/** A credit line follows its product's terms of the day. */
+/**
+ * Returns the label-value rows of a credit line's agreement. Its terms are its product's current
+ * ones.
+ */
 export function lineFacts({ firstDay, terms, margin, dueDay }: LoanInfo): Facts {
   return [
     ['First day', firstDay],
@@ -24,7 +27,10 @@ export function lineFacts({ firstDay, terms, margin, dueDay }: LoanInfo): Facts 
   ];
 }
 
-/** An instalment loan keeps the terms that it was opened with. */
+/**
+ * Returns the label-value rows of an instalment loan's agreement. The loan keeps the terms that it
+ * was opened with.
+ */
 export function instalmentFacts(
   { money }: Institution,
   loan: LoanInfo,

@@ -25,11 +25,14 @@ import { type Institution, inInstitution, sumOf } from './frame.ts';
 export interface BorrowerProps {
   readonly session: Session;
   readonly ledger: string;
-  /** This is a party's number, or a name of one of its accounts. */
+  /** The customer's party number, or the IBAN or number of one of their accounts, as typed. */
   readonly borrower: string;
 }
 
-/** Finds an institution's customers. The list is one of accounts, and so needs the role `reader`. */
+/**
+ * Renders the search form and the list of an institution's customers. The list queries accounts, so
+ * only a viewer who may read the whole ledger gets it.
+ */
 export function borrowersSection({ session, info: { ledger }, money }: Institution): Markup {
   const { consoles, format, viewer } = session;
   const columns: Column<Account>[] = [
@@ -105,7 +108,9 @@ async function readCustomer(
   }
 }
 
-/** The totals need all loans, of which a borrower has at most ten pages. */
+/**
+ * Reads all of a borrower's loans, because the totals need them all. There are at most 10 pages.
+ */
 async function readLoans(
   { session, info: { ledger } }: Institution,
   borrower: bigint,

@@ -9,13 +9,16 @@ import type { Institution } from './frame.ts';
 
 interface Props<Value> {
   readonly institution: Institution;
-  /** This is a party's number, or a name of one of its accounts. */
+  /** The customer's party number, or the IBAN or number of one of their accounts, as typed. */
   readonly text: string;
   readonly read: (borrower: bigint, signal: AbortSignal) => Promise<Value>;
   readonly show: (borrower: bigint, value: Value) => Markup;
 }
 
-/** Finds a borrower, and reads and shows something of theirs. It reads anew for another `key`. */
+/**
+ * Resolves `props.text` to a customer, loads data about them with `read`, and renders it with
+ * `show`. It loads again when `key` changes.
+ */
 export function ofBorrower<Value>(key: string, props: Props<Value>): Markup {
   return h(OfBorrower<Value>, { ...props, key });
 }
@@ -33,7 +36,11 @@ function OfBorrower<Value>({ institution, text, read, show }: Props<Value>): Mar
   ]);
 }
 
-/** Digits are an account number only if no borrower has them as a party's number. */
+/**
+ * Resolves a typed party number, IBAN or account number to the customer's party number. Digits
+ * count as an account number only if no customer has them as a party number. Throws RangeError if
+ * nothing matches.
+ */
 async function find(
   { session, info: { ledger } }: Institution,
   text: string,

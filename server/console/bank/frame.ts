@@ -13,31 +13,35 @@ import { heading, userText } from '../parts/pieces.ts';
 import { hidden, type Session } from '../parts/session.ts';
 import { parseNumber } from '../text/u128.ts';
 
-/** A page of ListInstitutions or ListDays has at most so many rows. */
+/** Maximum rows in a page of ListInstitutions or ListDays. */
 const PAGE_ROWS_MAX = 100;
 
-/** Every view of one institution gets this. */
+/** The loaded data that all views of one institution (a bank with its own ledger) share. */
 export interface Institution {
   readonly session: Session;
   readonly info: InstitutionInfo;
   readonly terms: readonly ProductTerms[];
   readonly chart: readonly ChartCode[];
-  /** Writes an amount of the service Bank. */
+  /** Formats an amount in minor units in the institution's currency. */
   readonly money: (minor: string | bigint) => string;
 }
 
 interface Props {
   readonly session: Session;
-  /** This is the text of the address. */
+  /** The ledger's number as it appears in the URL, not yet parsed. */
   readonly ledger: string;
   readonly show: (institution: Institution) => Markup;
 }
 
+/** Returns a notice if the viewer has no role that may see institutions and loans, or else null. */
 export function bankHidden(session: Session): Markup {
   return hidden(session, 'Institutions and loans are', 'reader', 'lender');
 }
 
-/** Puts a heading and the way back above a view of one institution, and reads that institution. */
+/**
+ * Wraps a view of one institution: renders the heading and breadcrumb, loads the institution, and
+ * passes it to `props.show`.
+ */
 export function inInstitution(title: Markup, props: Props): Markup {
   return [heading(title), bankHidden(props.session) ?? h(Found, { ...props, key: props.ledger })];
 }
@@ -58,7 +62,7 @@ function Found({ session, ledger, show }: Props): Markup {
   });
 }
 
-/** An empty amount counts as 0. */
+/** Sums one amount field over all rows. An empty string counts as 0. */
 export function sumOf<Key extends string>(
   rows: readonly Readonly<Record<Key, string | bigint>>[],
   key: Key,
@@ -70,7 +74,10 @@ export function institutionLink({ ledger, name }: InstitutionInfo): Markup {
   return html`<a href="#/institution/${ledger}">${userText(name)}</a>`;
 }
 
-/** Without a day they lead to the last closed one. */
+/**
+ * Links to the balance sheet and the profit and loss report of `day`, by default the last closed
+ * day.
+ */
 export function reportLinks(ledger: number, day = ''): Markup {
   const path = `${ledger}${day && `?day=${day}`}`;
   return html`<span class="links">
@@ -79,7 +86,9 @@ export function reportLinks(ledger: number, day = ''): Markup {
   </span>`;
 }
 
-/** Shows a list of the service Bank, whose page tokens are texts. */
+/**
+ * Renders a paginated list from the `Bank` service, whose page tokens are strings instead of bytes.
+ */
 export function bankPages<Row>(
   list: Omit<PagedRead<Row>, 'read'>,
   read: (

@@ -8,14 +8,20 @@ import type { Session } from '../parts/session.ts';
 import { type Column, table } from '../parts/table.ts';
 import { type Institution, inInstitution, sumOf } from './frame.ts';
 
-/** A server ends a call that is silent for 30 seconds, and the page would take it for lost. */
+/**
+ * Timeout for reading the loan book. It is below the 30 s after which a server ends a silent call,
+ * which the page would mistake for a lost server.
+ */
 const ANSWER_SECONDS_MAX = 25;
 
 interface Row extends Readonly<Record<'loans' | 'principal' | 'due', bigint>> {
   readonly days: string;
 }
 
-/** This is a page of its own, because the call reads every loan. */
+/**
+ * Renders the loan portfolio by days past due. It has its own page, because the call reads every
+ * loan.
+ */
 export function LoanBookView({ session, ledger }: { session: Session; ledger: string }): Markup {
   return inInstitution('Loan book', { session, ledger, show: (one) => h(LoanBook, one) });
 }

@@ -23,7 +23,7 @@ const ACCOUNTS = {
 
 interface Props extends BorrowerProps {
   readonly number: string;
-  /** The pay-off figure of this day is shown too, unless it is empty. */
+  /** An additional day for which to show the pay-off amount, or empty for none. */
   readonly day: string;
 }
 
@@ -31,7 +31,7 @@ interface Shown {
   readonly institution: Institution;
   readonly borrower: bigint;
   readonly loan: LoanInfo;
-  /** A credit line has none. */
+  /** The repayment schedule of an instalment loan. Undefined for a credit line. */
   readonly schedule: LoanSchedule | undefined;
   readonly day: string;
 }
@@ -138,7 +138,10 @@ function standing(all: Shown): Markup {
   ];
 }
 
-/** Only an instalment loan tells the day and the amount of its write-off. */
+/**
+ * Renders the remaining claim of a written-off loan. The day and amount of the write-off are known
+ * only for an instalment loan.
+ */
 function writtenOff({ institution: { money }, loan, schedule }: Shown): Markup {
   const claim = BigInt(loan.claim);
   const when = schedule ? ` on ${schedule.writtenOffDay}` : '';

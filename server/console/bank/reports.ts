@@ -18,9 +18,9 @@ import { type Institution, inInstitution, reportLinks } from './frame.ts';
 
 interface Asked {
   readonly view: 'balance-sheet' | 'profit-and-loss';
-  /** Empty stands for the last closed day. */
+  /** The business day at whose end the report is taken, or empty for the last closed day. */
   readonly day: string;
-  /** Empty stands for the start of that day's year. */
+  /** The first day of a profit and loss report, or empty for the start of `day`'s year. */
   readonly from: string;
 }
 

@@ -9,7 +9,7 @@ import { badge, idLink, section } from '../parts/pieces.ts';
 import { type Column, longTable } from '../parts/table.ts';
 import { type Institution, sumOf } from './frame.ts';
 
-/** A page has two years of monthly instalments. */
+/** Rows per page: 2 years of monthly instalments. */
 const PAGE_ROWS = 24;
 
 const KINDS: Readonly<Record<string, string>> = {
@@ -18,13 +18,16 @@ const KINDS: Readonly<Record<string, string>> = {
   'paid-in repayment': 'paid in',
 };
 
-/** The total has no `due` day. */
+/**
+ * A row of the schedule table: one instalment, or the total, whose `number` is 0 and `due` is
+ * empty.
+ */
 interface Row extends Readonly<Record<'principal' | 'interest' | 'paid' | 'overdue', bigint>> {
   readonly number: number;
   readonly due: string;
 }
 
-/** Shows the instalments, beginning at the page of the oldest that is not paid. */
+/** Renders a loan's instalments, opened at the page with the oldest unpaid one. */
 export function scheduleSection({ session, money }: Institution, schedule: LoanSchedule): Markup {
   const rows = schedule.instalments.map((one, i) => rowOf(schedule, one, i + 1));
   const columns: Column<Row>[] = [

@@ -15,11 +15,12 @@ interface Props {
   readonly borrower: bigint;
 }
 
-/** Leads from an account to its borrower and its loan, if it has them. */
+/** Returns label-value rows that link an account to its customer and its loan, if it has them. */
 export function loanFacts(session: Session, account: Account): [string, Markup][] {
   const borrower = borrowerOf(account);
   if (borrower === null) return [];
-  // A principal that is hidden from the viewer would be taken for loan 0.
+  // Without access to all codes the principal account may be hidden, which would be misread as loan
+  // 0.
   const hasLoan =
     account.code !== BorrowerCode.current &&
     account.code !== OverdraftCode.overdraftInterest &&

@@ -35,9 +35,9 @@ import { lentAt, Statement } from './statement.ts';
 
 interface Props {
   readonly session: Session;
-  /** This is an id, an IBAN or an account number. */
+  /** The account's id, IBAN or account number, as it appears in the URL. */
   readonly id: string;
-  /** This is a time that `parseTime` reads, or empty for now. */
+  /** The past time to show, in the format of `parseTime`, or empty for now. */
   readonly at: string;
   readonly withControlRecords: boolean;
 }
@@ -49,7 +49,11 @@ export function AccountView(props: Props): Markup {
   ];
 }
 
-/** Reads an account with the one that lends it an overdraft limit, and the sign with which it is shown. */
+/**
+ * Reads the account with id `number`. Also returns the account that funds its overdraft limit
+ * (`lender`), the sign with which to show its balance, and a warning (`note`) if a consistent read
+ * failed.
+ */
 export async function readAccount(
   { consoles, ledgers, charts }: Session,
   number: bigint,
@@ -139,7 +143,7 @@ function Found({ session, id, at, withControlRecords }: Props): Markup {
 
 interface AccountProps extends Pick<Props, 'session' | 'at'> {
   readonly account: Account;
-  /** This account lends it an overdraft limit. */
+  /** The account that funds `account`'s overdraft limit, if there is one. */
   readonly lender: Account | undefined;
   readonly sign: bigint;
 }
@@ -182,7 +186,10 @@ function Then({ session, account, lender, sign, at }: AccountProps): Markup {
   });
 }
 
-/** An overdraft limit is among the credits, but is not the holder's money. */
+/**
+ * Renders an account's balances. An overdraft limit is booked as a credit from the limit account
+ * (whose balances are `lent`), so it is subtracted from the balance and shown separately.
+ */
 function balanceTiles(
   { format, ledgers }: Session,
   { ledger, flags }: Account,
@@ -199,7 +206,7 @@ function balanceTiles(
     about: pending(numberOf(held)),
   });
   const free = postedOf(sums) - numberOf(sums.debitsPending);
-  // The balances of a past time have no flags.
+  // Historical balances come without flags.
   const now = 'flags' in sums ? sums.flags : 0;
   const stop =
     (now & AccountFlag.DEBITS_BLOCKED && 'debits are blocked') ||

@@ -2,12 +2,16 @@ import { type Account, AccountFlag, Ledger } from '../../../proto/evenkeel/v1/le
 import { CallError, type Consoles } from '../cluster/consoles.ts';
 import { html, type Markup } from '../parts/html.ts';
 
-/** A consistent read may need a unit that is down, and the accounts should be shown even then. */
+/**
+ * Timeout for the consistent read. It may need a unit that is down, and the accounts should be
+ * shown anyway.
+ */
 const CONSISTENT_MS_MAX = 3_000;
 
 /**
- * Reads the accounts again if they may lie in several units, so that their balances have whole
- * transfers and chains. Where the cluster can't answer so, they stay as they are.
+ * Rereads accounts with a consistent read if they may span units, so that no balance shows half of
+ * a transfer or chain. If that read is unavailable, returns `rows` unchanged, with a warning in
+ * `note`.
  */
 export async function together(
   consoles: Consoles,

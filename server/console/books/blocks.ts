@@ -13,7 +13,7 @@ import { numberOf } from '../text/u128.ts';
 import { briefNote, withNotes } from './notes.ts';
 import { pages } from './pages.ts';
 
-/** Lists the blocks that stand on an account. Gives null if its flags say that there are none. */
+/** Lists the blocks (freezes) in force on an account. Returns null if its flags show none. */
 export function Blocks({ session, account }: { session: Session; account: Account }): Markup {
   const { consoles, ledgers, format } = session;
   const sides = [

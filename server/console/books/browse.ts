@@ -13,9 +13,9 @@ import { controlRecordsField } from './search.ts';
 interface Props {
   readonly session: Session;
   readonly what: 'accounts' | 'transfers';
-  /** This is the number of a ledger, or empty for all. */
+  /** The ledger number to filter by, or empty for all ledgers. */
   readonly ledger: string;
-  /** This is the code of the accounts, or empty for all. */
+  /** The account code to filter by, or empty for all codes. */
   readonly code: string;
   readonly withControlRecords: boolean;
 }
@@ -23,7 +23,7 @@ interface Props {
 const MOVING = { ifAmountMin: { case: 'amountMin', value: Uint8Array.of(1) } } as const;
 const NOT_ASKED = { customer: '', amount: '', from: '', to: '', ledger: '' };
 
-/** Lists accounts or transfers, newest first, for somebody who knows no id. */
+/** Lists accounts or transfers, newest first, for browsing without an id. */
 export function BrowseView(props: Props): Markup {
   const { session, what } = props;
   return [
@@ -44,7 +44,7 @@ function Newest(props: Props): Markup {
   const show = (event: SubmitEvent) => {
     const before = location.hash;
     goTo(`#/${what}`)(event);
-    // Asking for the same list again shows what has been added since.
+    // Submitting the same filter again reloads the list.
     if (location.hash === before) setRound(round + 1);
   };
   return section(

@@ -10,7 +10,10 @@ interface Props {
   readonly code: number;
 }
 
-/** Shows an account's code at once, and its name as soon as that is known. */
+/**
+ * Renders an account code at once, and adds its name from the chart of accounts when that has
+ * loaded.
+ */
 export function namedCode(session: Session, ledger: number, code: number): Markup {
   return h(NamedCode, { key: `${ledger} ${code}`, session, ledger, code });
 }

@@ -13,12 +13,18 @@ import { withNotes } from './notes.ts';
 import { archivedNote, booksHidden, horizonIn, scopeNote } from './records.ts';
 
 const USER_DATA = ['128', '64', '32'];
-/** A name may be claimed in every ledger. So many ids fit a request. */
+/**
+ * Maximum ids to look up, so that they fit in one request. An IBAN or account number can match an
+ * account in every ledger.
+ */
 const MATCHES_MAX = 500;
 
 interface Props {
   readonly session: Session;
-  /** This is `reference`, or the number of bits of a field of user data. Anything else is id or name. */
+  /**
+   * What to search by: `reference`, or the width of a user data field (`128`, `64` or `32`). Any
+   * other value searches by id, IBAN or account number.
+   */
   readonly by: string;
   readonly value: string;
 }
@@ -39,7 +45,7 @@ export function findForm(by: string, value: string): Markup {
   </form>`;
 }
 
-/** Finds accounts and transfers by their id, name, reference or user data. */
+/** Finds accounts and transfers by id, IBAN, account number, payment reference or user data. */
 export function FindView({ session, by, value }: Props): Markup {
   return [
     heading('Accounts and transfers'),
@@ -73,15 +79,18 @@ function results({ session, by, value }: Props): Markup {
 
 interface MatchesProps {
   readonly session: Session;
-  /** This is an id, an IBAN or an account number. */
+  /** The id, IBAN or account number to look up, as typed. */
   readonly text: string;
   readonly none: string;
   readonly withTransfers?: true;
-  /** The page of an account is opened at this time. */
+  /** The past time at which to open the matching account's page. The default is now. */
   readonly at?: string;
 }
 
-/** Leads straight to the account or transfer, unless there are several. */
+/**
+ * Looks up `text`, and redirects to the account or transfer if exactly one matches. Otherwise it
+ * lists the matches, or shows the message `none`.
+ */
 export function Matches({ session, text, none, withTransfers, at = '' }: MatchesProps): Markup {
   const { consoles, ledgers } = session;
   const loaded = useLoaded(async (signal) => {

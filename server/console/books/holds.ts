@@ -15,7 +15,10 @@ import { noteColumn, withNotes } from './notes.ts';
 import { otherIdOf, otherSide, readNames } from './parties.ts';
 import { horizonIn } from './records.ts';
 
-/** No index leads from an account to its holds, so its newest transfers are read until the holds add up. */
+/**
+ * Transfers per call when scanning for an account's holds. No index lists them, so the newest
+ * transfers are read until the holds add up to the account's pending balances.
+ */
 const PAGE_ROWS = 500;
 const PAGES_MAX = 10;
 
@@ -24,7 +27,10 @@ interface Props {
   readonly account: Account;
 }
 
-/** Lists the pending transfers that reserve an amount on an account, apart from its blocks. */
+/**
+ * Lists an account's holds: the pending transfers that reserve an amount on it, except blocks
+ * (freezes).
+ */
 export function Holds({ session, account }: Props): Markup {
   const { ledgers, format } = session;
   const own = numberOf(account.id);

@@ -21,15 +21,15 @@ import { type Names, otherSide, readNames } from './parties.ts';
 import { outcomeOf, postedOf } from './records.ts';
 import type { Search } from './search.ts';
 
-/** The conditions that queries for accounts and for transfers share. */
+/** The filters that account queries and transfer queries have in common. */
 export type Conditions = Pick<
   MessageInitShape<typeof QueryAccountsRequestSchema>,
   'ifLedger' | 'ifCode' | 'ifUserData128' | 'ifUserData64' | 'ifUserData32'
 >;
 
-// Both queries walk back from the newest row and stop when the page is full, so their cost does not
-// grow with the books. Where few rows match, a unit stops after READ_SCAN_ACCOUNTS_MAX accounts or
-// READ_SCAN_ROWS_MAX transfers, and the next call goes on from there.
+// Both queries scan back from the newest row and stop when the page is full, so their cost does not
+// grow with the data. If few rows match, a unit stops after READ_SCAN_ACCOUNTS_MAX accounts or
+// READ_SCAN_ROWS_MAX transfers, and the next call continues from there.
 
 export function accountPages(
   session: Session,
@@ -73,7 +73,8 @@ export function transferPages(
       const answer = await withNotes(signal, (notes, inTime) =>
         consoles.call(Ledger.method.queryTransfers, { ...request, notes }, inTime),
       );
-      // The rows are in the order of booking, which for a crossing is after its own timestamp.
+      // Rows are sorted by booking time, which for a cross-unit transfer is later than its own
+      // timestamp.
       const rows = answer.transfers.map((row) => ({
         ...row.transfer!,
         timestamp: row.bookedTimestamp,
@@ -88,7 +89,10 @@ export function transferPages(
   });
 }
 
-/** `signs` says by ledger and code whose debits are positive. */
+/**
+ * Returns the columns of a table of accounts. `signs` maps "<ledger> <code>" to -1 where debit
+ * balances are shown as positive. The default is 1.
+ */
 export function accountColumns(
   session: Session,
   signs?: ReadonlyMap<string, bigint>,
@@ -130,7 +134,7 @@ export function transferColumns(session: Session, names: Names = new Map()): Col
   ];
 }
 
-/** Gives the field of a form that chooses one of the ledgers that the viewer may read. */
+/** Renders a drop-down of the ledgers that the viewer may read, with `ledger` selected. */
 export function ledgerField(session: Session, ledger: string): Markup {
   return h(LedgerField, { session, ledger });
 }

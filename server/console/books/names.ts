@@ -6,18 +6,24 @@ import { idLink } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { parseNumber } from '../text/u128.ts';
 
-/** Gives null for a text that is not written as an id, and so may be a name. Throws RangeError. */
+/**
+ * Parses `text` as an id of up to `bits` bits. Returns null if it is not written as one, and so may
+ * be an IBAN or account number. Throws RangeError for a malformed or oversized id.
+ */
 export function idOrNull(text: string, bits = 128): bigint | null {
   const isLongNumber = couldBeName(text) && BigInt(text) >= 2n ** BigInt(bits);
   return /^\s*(\d+\s*$|0x)/i.test(text) && !isLongNumber ? parseNumber(text, bits) : null;
 }
 
-/** True if the digits of an id could be an account number too. */
+/** Whether `text` could be an account number as well as a decimal id: it has 5 to 34 digits. */
 export function couldBeName(text: string): boolean {
   return /^\s*\d{5,34}\s*$/.test(text);
 }
 
-/** Gives the accounts that have an IBAN or account number, in one ledger or in all. */
+/**
+ * Returns the ids of the accounts with this IBAN or account number, in `ledger`, or in all ledgers
+ * if that is 0. Throws RangeError if `text` is malformed.
+ */
 export async function accountsNamed(
   { consoles }: Session,
   text: string,
@@ -41,7 +47,9 @@ interface NamesProps {
   readonly accountId: bigint;
 }
 
-/** Shows an account's IBANs and numbers. The rest of the page does not wait for them. */
+/**
+ * Renders an account's IBANs and account numbers, loaded without holding up the rest of the page.
+ */
 export function Names({ session, ledger, accountId }: NamesProps): Markup {
   const { value = [], error } = useLoaded(async (signal) => {
     const { consoles, viewer } = session;
@@ -60,13 +68,16 @@ export function Names({ session, ledger, accountId }: NamesProps): Markup {
 interface RivalsProps {
   readonly session: Session;
   readonly text: string;
-  /** The default is all ledgers. */
+  /** The ledger to search. The default is all ledgers. */
   readonly ledger?: number;
-  /** True for an account that the page shows already. */
+  /** Whether the page already shows this account, so that it needs no warning. */
   readonly isShown: (accountId: bigint) => boolean;
 }
 
-/** Digits are read as an id first. This warns if they are also the number of another account. */
+/**
+ * Warns if the typed digits, which are read as an id first, are also another account's account
+ * number.
+ */
 export function Rivals({ session, text, ledger, isShown }: RivalsProps): Markup {
   const { value = [] } = useLoaded(async (signal) =>
     couldBeName(text) ? accountsNamed(session, text, signal, ledger) : [],

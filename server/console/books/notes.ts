@@ -4,10 +4,16 @@ import { html, type Markup } from '../parts/html.ts';
 import { badge, facts, section, userText } from '../parts/pieces.ts';
 import type { Column } from '../parts/table.ts';
 
-/** A note may be stored in a unit that is down, and its transfer should be shown even then. */
+/**
+ * Timeout for reading transfers with their notes (remittance data). A note may be stored in a unit
+ * that is down, and its transfer should be shown anyway.
+ */
 export const NOTES_MS_MAX = 8_000;
 
-/** Reads transfers with their notes, or without them where the cluster can't give those. */
+/**
+ * Calls `read` with transfer notes requested. If that times out or a unit is unavailable, calls it
+ * again without notes.
+ */
 export async function withNotes<Answer>(
   signal: AbortSignal,
   read: (notes: boolean, signal: AbortSignal) => Promise<Answer>,
@@ -26,7 +32,10 @@ export function noteColumn<Row>(transferOf: (row: Row) => Transfer): Column<Row>
   return { name: 'Note', isOptional: true, cell: (row) => briefNote(transferOf(row)) };
 }
 
-/** Shows a note in a list: its text, and the other fields below it. Metadata is only counted. */
+/**
+ * Renders a transfer's note for a table cell: its text, with the other fields below. Metadata is
+ * only counted.
+ */
 export function briefNote(transfer: Transfer): Markup {
   const { note } = transfer;
   if (note === undefined) return isUnread(transfer) && badge('warn', 'note not available');

@@ -7,29 +7,35 @@ import type { Format } from '../text/format.ts';
 import { archivedNote, horizonIn } from './records.ts';
 
 const PAGE_SIZES = [25, 100, 1_000];
-/** A server may answer with few rows or none, and lead on. One page follows it so many times. */
+/**
+ * Maximum calls to fill one page of a table. A server may return few rows or none, along with a
+ * next-page token.
+ */
 const CALLS_OF_PAGE_MAX = 8;
 
 export interface PagedRead<Row> {
   readonly name: string;
   readonly columns: readonly Column<Row>[];
-  /** This sentence stands in place of a table without rows. */
+  /** The message to show instead of the table if there are no rows. */
   readonly none: string;
   readonly format: Format;
-  /** The default is `newest first`. */
+  /** The sort order, as the pager describes it. The default is `newest first`. */
   readonly order?: string;
   readonly read: (
     request: { readonly pageToken: Uint8Array; readonly limit: number },
     signal: AbortSignal,
   ) => Promise<{ readonly rows: readonly Row[]; readonly nextPageToken: Uint8Array }>;
-  /** This may replace the rows of a whole page before they are shown, and put a note above them. */
+  /**
+   * Optional post-processing of a complete page. It returns the rows to show, and may add a notice
+   * above them.
+   */
   readonly finish?: (
     rows: readonly Row[],
     signal: AbortSignal,
   ) => Promise<{ readonly rows: readonly Row[]; readonly note?: Markup }>;
 }
 
-/** A page begins at this token, after so many rows. */
+/** Where a page begins: its page token, and the number of rows on earlier pages. */
 interface Start {
   readonly pageToken: Uint8Array;
   readonly rowsBefore: number;
@@ -37,7 +43,7 @@ interface Start {
 
 const FIRST: readonly Start[] = [{ pageToken: new Uint8Array(0), rowsBefore: 0 }];
 
-/** Shows a read of any length a page at a time, and keeps only that page. */
+/** Renders a table with server-side pagination. Only the current page is kept in memory. */
 export function pages<Row>(read: PagedRead<Row>): Markup {
   return h(Pages<Row>, read);
 }

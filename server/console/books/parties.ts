@@ -12,10 +12,13 @@ import { idLink, userText } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { idText, numberOf } from '../text/u128.ts';
 
-/** So many accounts' names are asked for at a time. */
+/** Maximum accounts whose IBANs and numbers are resolved in one call. */
 const NAMES_AT_ONCE = 100;
 const NAMES_MS_MAX = 3_000;
-/** The ids of these accounts do not end with their codes. */
+/**
+ * Labels of the bank's internal accounts whose ids end in a marker instead of an account code, by
+ * that marker.
+ */
 const WORDS_BY_ID_END: Readonly<Record<number, string>> = {
   [IdEnd.interest]: 'Interest on a deposit',
   [IdEnd.accrued]: 'Accrued interest payable',
@@ -25,7 +28,7 @@ const WORDS_BY_ID_END: Readonly<Record<number, string>> = {
   [IdEnd.retained]: 'Retained earnings',
 };
 
-/** The IBANs and account numbers of some accounts, by their ids. */
+/** The IBANs and account numbers of accounts, by account id. */
 export type Names = ReadonlyMap<bigint, readonly string[]>;
 
 interface Props {
@@ -39,7 +42,10 @@ export function otherIdOf(holder: bigint, { transfer }: AccountTransfer): bigint
   return debit === holder ? numberOf(transfer!.creditAccountId) : debit;
 }
 
-/** Links to an account by what people know it by: its IBAN or number, its customer, or its name in the chart. */
+/**
+ * Renders a link to a transfer's counterparty account. Its label is the IBAN or account number, the
+ * customer, the name in the chart of accounts, or failing those the id.
+ */
 export function otherSide(props: Props, names: Names): Markup {
   const { id, ledger } = props;
   if (isBanksOwn(id, ledger)) return h(OwnAccount, props);
@@ -62,7 +68,10 @@ function OwnAccount({ session, ledger, id }: Props): Markup {
   return html`<a href="#/account/${idText(id)}">${userText(name || other)}</a>`;
 }
 
-/** Adds the names of those accounts of a ledger that `names` lacks, as far as they can be read. */
+/**
+ * Loads into `names` the IBANs and account numbers of those accounts in `all` that it doesn't have
+ * yet. Best effort: it stops at the first error or timeout.
+ */
 export async function readNames(
   { consoles, viewer }: Session,
   ledger: number,
@@ -71,7 +80,7 @@ export async function readNames(
   signal: AbortSignal,
 ): Promise<void> {
   const ids = [...new Set(all)].filter((id) => !names.has(id) && !isBanksOwn(id, ledger));
-  // The rows are shown even if the unit with the names is down.
+  // The timeout lets the rows be shown even if the unit that stores the names is down.
   const inTime = AbortSignal.any([signal, AbortSignal.timeout(NAMES_MS_MAX)]);
   for (let at = 0; at < ids.length && readsAllCodes(viewer, ledger); at += NAMES_AT_ONCE) {
     const some = ids.slice(at, at + NAMES_AT_ONCE);
@@ -84,7 +93,11 @@ export async function readNames(
   }
 }
 
-/** Takes a note's party from each row in which it is not the other party of the account `id`. */
+/**
+ * Clears, in place, the party fields of each transfer note that doesn't name the counterparty of
+ * account `id`. Both sides of a transfer see the same note, so it may name the statement's own
+ * holder.
+ */
 export function dropOwnParties(
   { ledger, id }: Omit<Props, 'session'>,
   rows: readonly AccountTransfer[],

@@ -19,15 +19,21 @@ import { Statement } from './statement.ts';
 
 interface Props extends SearchTexts {
   readonly session: Session;
-  /** This is a party's number, an IBAN, an account number or an account's id, or empty for everybody. */
+  /**
+   * The customer's party number, or an IBAN, account number or account id. Empty searches all
+   * customers.
+   */
   readonly customer: string;
-  /** This is the number of a ledger, or empty for all. */
+  /** The ledger number to filter by, or empty for all ledgers. */
   readonly ledger: string;
 }
 
-/** What was typed may be the number of customers of many institutions. So many accounts are searched. */
+/**
+ * Maximum accounts to search for payments. A typed number may match a customer in each of many
+ * institutions.
+ */
 const ACCOUNTS_MAX = 8;
-/** So many ids fit a request. */
+/** Maximum account ids per lookup, so that they fit in one request. */
 const IDS_MAX = 500;
 
 export function paymentsForm(props: Props): Markup {
@@ -41,7 +47,7 @@ export function paymentsForm(props: Props): Markup {
   </form>`;
 }
 
-/** Finds a payment by what a customer can tell: who they are, the amount and the days. */
+/** Finds a payment by what a customer would know: who they are, the amount and a range of days. */
 export function PaymentsView(props: Props): Markup {
   const { session, ...asked } = props;
   const isAsked = Object.values(asked).some((text) => text !== '');
@@ -104,7 +110,10 @@ function Found(props: Props): Markup {
   return shown(loaded, (found) => found);
 }
 
-/** Gives the account with this id or name, or the current accounts and deposits of the customers with this number. */
+/**
+ * Resolves `text` to the accounts with that id, IBAN or account number, and to the current accounts
+ * and deposits of the customers with that party number.
+ */
 async function accountsOf(
   session: Session,
   text: string,
@@ -128,7 +137,8 @@ async function accountsOf(
     return accounts.filter(({ ledger }) => ledgers.includes(ledger)).slice(0, ACCOUNTS_MAX);
   };
   const found = await lookUp(ids);
-  // A current account that has its spare id is found only in a ledger that is chosen.
+  // A current account with a fallback (spare) id is found only if the search is limited to one
+  // ledger.
   const institutions =
     ledgers.length === 1
       ? ledgers

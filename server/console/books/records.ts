@@ -23,7 +23,10 @@ const OUTCOMES: Readonly<Record<number, readonly [Tone, string]>> = {
   [PendingState.EXPIRED]: ['quiet', 'pending, expired'],
 };
 
-/** Gives the time up to which transfers are archived if a read has failed for that, and else throws. */
+/**
+ * If `error` says that a read reached archived transfers, returns the timestamp up to which they
+ * are archived. Rethrows any other error.
+ */
 export function horizonIn(error: unknown): bigint {
   const time = error instanceof CallError && /^archived: .*timestamp (\d+)/.exec(error.message);
   if (!time) throw error;
@@ -34,7 +37,7 @@ export function archivedNote(format: Format, horizon: bigint, more = ''): Markup
   return html`<p class="note">Transfers up to ${moment(format, horizon)} are archived. ${more}</p>`;
 }
 
-/** Says what became of a transfer. */
+/** Renders a badge with a transfer's kind and state, such as "booked" or "pending, voided". */
 export function outcomeOf({ flags, pendingState }: Transfer): Markup {
   const sides = blockedSidesOf(flags);
   if (sides !== null) {
@@ -51,7 +54,9 @@ export function outcomeOf({ flags, pendingState }: Transfer): Markup {
   return badge(...(OUTCOMES[pendingState] ?? ['good', 'booked']));
 }
 
-/** The bank keeps its own state in transfers of 0 between its accounts. */
+/**
+ * Whether a transfer is a control record: a transfer of 0 in which the bank stores its own state.
+ */
 export function isControlRecord(transfer: Transfer): boolean {
   const fields = {
     ...transfer,
@@ -63,12 +68,12 @@ export function isControlRecord(transfer: Transfer): boolean {
   return fields.amount === 0n && blockedSidesOf(fields.flags) === null && isBanksTransfer(fields);
 }
 
-/** A pending transfer and its void leave the posted balances as they are. */
+/** Whether a transfer changes posted balances, which pending transfers and voids do not. */
 export function isPosting({ flags }: Transfer): boolean {
   return (flags & (TransferFlag.PENDING | TransferFlag.VOID_PENDING_TRANSFER)) === 0;
 }
 
-/** A balance is credits less debits, as in the command. */
+/** Returns the posted balance: credits less debits, as the command line shows it. */
 export function postedOf(sums: Sums): bigint {
   return numberOf(sums.creditsPosted) - numberOf(sums.debitsPosted);
 }
@@ -82,7 +87,9 @@ export function flagsText(flags: number, bits: Readonly<Record<string, number>>)
   return set.map(([name]) => name.toLowerCase().replaceAll('_', ' ')).join(', ') || 'none';
 }
 
-/** User data that is set leads to all that carry the same. */
+/**
+ * Returns label-value rows for the nonzero user data fields, each linked to a search for its value.
+ */
 export function userDataFacts(record: Account | Transfer): [string, Markup][] {
   const { userData128, userData64, userData32 } = record;
   const values = { 128: numberOf(userData128), 64: userData64, 32: BigInt(userData32) };
@@ -93,11 +100,15 @@ export function userDataFacts(record: Account | Transfer): [string, Markup][] {
   });
 }
 
+/** Returns a notice if the viewer has no role that may see accounts and transfers, or else null. */
 export function booksHidden(session: Session): Markup {
   return hidden(session, 'Accounts and transfers are', 'reader');
 }
 
-/** Tells a reader with a limited grant that what lies outside looks as if it were not there. */
+/**
+ * Returns a notice that lists what the viewer's grants cover, because other accounts appear not to
+ * exist. Returns null if the viewer may read everything.
+ */
 export function scopeNote({ viewer }: Session): Markup {
   const { name, reads } = viewer;
   if (reads.some(({ ledger, codes }) => ledger === 0 && codes.length === 0)) return null;

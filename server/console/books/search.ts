@@ -4,14 +4,17 @@ import { parseAmount } from '../text/amount.ts';
 import { parseDayEnd, parseDayStart } from '../text/time.ts';
 import { bytesOf } from '../text/u128.ts';
 
-/** The fields of a search for payments, as the address has them. Each may be empty. */
+/** The unparsed fields of a payment search, as in the URL. Each may be empty. */
 export interface SearchTexts {
   readonly amount: string;
   readonly from: string;
   readonly to: string;
 }
 
-/** Queries of one account and of all take these conditions. */
+/**
+ * The time and amount filters of a payment search, as fields of a transfer query, either of one
+ * account or of all.
+ */
 export interface Search {
   readonly fromTimestamp: bigint;
   readonly toTimestamp: bigint;
@@ -19,7 +22,10 @@ export interface Search {
   readonly ifAmountMax: { readonly case: 'amountMax'; readonly value: Uint8Array };
 }
 
-/** Days are those of the browser's zone. An amount needs its `currency`. Throws RangeError. */
+/**
+ * Parses the search fields into query filters. Days are in the browser's time zone. Throws
+ * RangeError for bad input, or for an amount without a `currency`.
+ */
 export function searchOf(
   { amount, from, to }: SearchTexts,
   currency: Denominated | undefined,

@@ -19,15 +19,19 @@ import type { Search } from './search.ts';
 interface Props {
   readonly session: Session;
   readonly account: Account;
-  /** This account lends it an overdraft limit. */
+  /** The account that funds `account`'s overdraft limit, if there is one. */
   readonly lender: Account | undefined;
-  /** This is -1 for an account whose debits are shown as positive. */
+  /** -1 if the account's debits are shown as positive (assets and expenses), or else 1. */
   readonly sign: bigint;
   readonly search: Partial<Search>;
   readonly withControlRecords: boolean;
   readonly none: string;
 }
 
+/**
+ * Reads the balances at `timestamp` of the account that funds an overdraft limit. Returns undefined
+ * if there was no such account then.
+ */
 export async function lentAt(
   { consoles }: Session,
   lender: Account | undefined,
@@ -39,7 +43,7 @@ export async function lentAt(
   return (await consoles.call(Ledger.method.getAccountBalance, request, signal)).balances;
 }
 
-/** Lists an account's transfers, newest first. */
+/** Renders an account's statement: its transfers with running balances, newest first. */
 export function Statement({
   session,
   account,
@@ -58,7 +62,10 @@ export function Statement({
     lender !== undefined && otherIdOf(own, row) === numberOf(lender.id);
   const limits = useRef(new WeakMap<AccountTransfer, bigint>()).current;
   const names = useRef(new Map<bigint, readonly string[]>()).current;
-  /** The limit is read for the newest row, and followed back from there unless a search leaves rows out. */
+  /**
+   * Records in `limits` the overdraft limit as of each row. It is read for the newest row and
+   * rolled back from there, or read for every row if an amount filter leaves gaps.
+   */
   const readLimits = async (rows: readonly AccountTransfer[], signal: AbortSignal) => {
     let limit = 0n;
     for (const [i, row] of rows.entries()) {
@@ -74,7 +81,7 @@ export function Statement({
   const change = (row: AccountTransfer) => {
     const amount = sign * numberOf(row.transfer!.amount) * (isDebit(row) ? -1n : 1n);
     const text = format.money(amount, currency, true);
-    // An amount that leaves the balance as it is stands in brackets.
+    // An amount that doesn't change the balance is shown in brackets.
     if (!isPosting(row.transfer!) || isOfLimit(row))
       return html`<span class="quiet">(${text})</span>`;
     return html`<span class=${isDebit(row) === sign < 0n ? 'gain' : undefined}>${text}</span>`;

@@ -22,7 +22,10 @@ import {
   userDataFacts,
 } from './records.ts';
 
-/** No index leads from a pending transfer to its end, so the statement behind it is read this far. */
+/**
+ * Maximum transfers per account to scan for a pending transfer's post or void, which no index
+ * points to.
+ */
 const ROWS_SEARCHED_MAX = 1_000;
 
 interface Props {
@@ -103,7 +106,10 @@ function isEnded({ pendingState }: Transfer): boolean {
   return pendingState === PendingState.POSTED || pendingState === PendingState.VOIDED;
 }
 
-/** Looks for the post or void on both sides: one may be busy, or hidden from the viewer. */
+/**
+ * Finds the transfer that posted or voided `pending`, or returns undefined. It scans both accounts,
+ * because one may have too many later transfers, or be hidden from the viewer.
+ */
 async function endOf(
   consoles: Consoles,
   pending: Transfer,

@@ -12,9 +12,12 @@ import { type Column, longTable } from '../parts/table.ts';
 import { numberOf, parseNumber } from '../text/u128.ts';
 import { namedCode } from './codes.ts';
 
-/** Each unit keeps the sums of so many epochs. */
+/** Number of recent epochs (balance snapshots) whose sums each unit keeps. */
 const EPOCHS_KEPT = 16;
-/** A page of this size is the largest, and 256 units have 65,280 pairs in each ledger. */
+/**
+ * Rows per call: the API's maximum. A trial balance can be long, because 256 units have 65,280
+ * pairs in each ledger.
+ */
 const PAGE_ROWS = 8_190;
 const PAGES_MAX = 16;
 
@@ -33,10 +36,11 @@ const PAIR_SUMS = {
 
 interface Props {
   readonly session: Session;
-  /** All units have sealed this epoch, or none if it is 0. */
+  /** The newest epoch (balance snapshot) that all units have sealed, or 0 if there is none. */
   readonly newest: number;
-  /** Both are empty until somebody has chosen. */
+  /** The epoch (balance snapshot) that the user chose, or empty until the form is submitted. */
   readonly epoch: string;
+  /** The ledger number that the user chose. Empty or 0 means all ledgers. */
   readonly ledger: string;
 }
 
@@ -106,7 +110,7 @@ async function read({ session, epoch, ledger }: Props, signal: AbortSignal) {
   );
   await session.ledgers.learn(books, signal);
   const isWhole = next().length === 0;
-  // The ledger that was broken off would show totals that are none.
+  // Drop the last ledger if it was cut short, because its totals would be wrong.
   return { ...pages[0]!, books: isWhole ? books : books.slice(0, -1), isWhole };
 }
 

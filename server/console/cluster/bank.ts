@@ -3,7 +3,10 @@ import { BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import type { Viewer } from '../wire/figures.ts';
 import { CallError, type Consoles, type Method } from './consoles.ts';
 
-/** The bank has refused a call, or what was typed for it. Asking again would not help. */
+/**
+ * The `Bank` service refused a call or its arguments. It is a RangeError, so that the page offers
+ * no retry.
+ */
 export class BankRefusal extends RangeError {
   readonly status: BankStatus;
 
@@ -13,7 +16,10 @@ export class BankRefusal extends RangeError {
   }
 }
 
-/** Makes a call of the service Bank. Throws BankRefusal unless its status is `ok`. */
+/**
+ * Calls the `Bank` service. Throws BankRefusal for an invalid argument, or if the response's status
+ * is not OK.
+ */
 export async function askBank<Input extends DescMessage, Output extends DescMessage>(
   consoles: Consoles,
   method: Method<Input, Output>,
@@ -33,7 +39,10 @@ export function isRefused(error: unknown, status: BankStatus): boolean {
   return error instanceof BankRefusal && error.status === status;
 }
 
-/** A page that only adds names to its figures asks first, so that the access log gets no refusals. */
+/**
+ * Whether the viewer may read every account code of a ledger. Views check this before optional
+ * lookups, such as names, to keep refusals out of the access log.
+ */
 export function readsAllCodes({ reads }: Viewer, ledger: number): boolean {
   return reads.some((one) => (one.ledger === 0 || one.ledger === ledger) && one.codes.length === 0);
 }

@@ -3,13 +3,16 @@ import type { Viewer } from '../wire/figures.ts';
 import { askBank, readsAllCodes } from './bank.ts';
 import type { Consoles } from './consoles.ts';
 
-/** An institution may rename a code, so its names are read again after this time. */
+/** How long a chart of accounts is cached. An institution may rename a code. */
 const KEPT_MS = 60_000;
 const ANSWER_MS_MAX = 15_000;
 
 type Names = ReadonlyMap<number, Pick<ChartCode, 'name' | 'codeClass'>>;
 
-/** Reads the names and classes of account codes, one ledger at a time, so that the page's other calls get through. */
+/**
+ * A cache of each ledger's chart of accounts: the names and classes of its account codes. It loads
+ * one ledger at a time, so that the page's other calls get through.
+ */
 export class Charts {
   readonly #consoles: Consoles;
   readonly #viewer: Viewer;
@@ -21,14 +24,20 @@ export class Charts {
     this.#viewer = viewer;
   }
 
-  /** Gives no names if the ledger is no institution's, or if they can't be read. */
+  /**
+   * Returns a ledger's chart of accounts, by code. It is empty if the ledger has no institution, or
+   * can't be read.
+   */
   of(ledger: number, signal: AbortSignal): Promise<Names> {
     const names = this.#last.then(() => this.#read(ledger, signal));
     this.#last = names;
     return names;
   }
 
-  /** Gives -1 for an asset or an expense, whose debits are shown as positive, and else 1. */
+  /**
+   * Returns the sign with which to show an account's balance: -1 for an asset or expense, whose
+   * debits are shown as positive, or else 1.
+   */
   async signOf(
     { ledger, code }: { readonly ledger: number; readonly code: number },
     signal: AbortSignal,

@@ -1,16 +1,19 @@
 export interface Checkpoint {
-  /** The checkpoint covers so many records of its log. */
+  /** Number of audit log records that the checkpoint covers. */
   readonly size: number;
   readonly signers: readonly { readonly zone: string; readonly server: number }[];
-  /** The time of the newest cosignature is null if no server has signed. */
+  /** Time of the newest server's signature, in ms since 1970, or null if no server has signed. */
   readonly signedMs: number | null;
 }
 
 const COSIGNATURE = /^— evenkeel\/[\da-f]+\/([^/\s]+)\/server-(\d+) (\S+)$/gm;
-/** A cosignature has the id of its key, and then its time in seconds. */
+/** Byte offset of the time (in seconds) within a cosignature. The key id precedes it. */
 const TIME_AT = 4;
 
-/** Reads a signed note as docs/reference/audit-format.md describes it. It checks no signature. */
+/**
+ * Parses an audit log checkpoint from its signed text, without verifying the signatures.
+ * `docs/reference/audit-format.md` describes the format.
+ */
 export function checkpointOf(note: string): Checkpoint {
   const lines = [...note.matchAll(COSIGNATURE)];
   const times = lines.map(([, , , signature]) => {

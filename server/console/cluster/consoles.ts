@@ -7,7 +7,10 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 
-/** `code` is the name of a gRPC status, or `unreachable`. */
+/**
+ * A failed call to a server. `code` is the name of a gRPC status, `unreachable`, or
+ * `other_cluster`.
+ */
 export class CallError extends Error {
   readonly code: string;
 
@@ -24,21 +27,32 @@ export interface Method<Input extends DescMessage, Output extends DescMessage> {
   readonly output: Output;
 }
 
-/** Another server may answer where one has failed in these ways. */
+/** Error codes after which a call is retried on another server. */
 const PASSING = ['unreachable', 'unavailable', 'resource_exhausted'];
-/** A read waits this long for any server to answer again, and looks after each pause. */
+/** How long a call keeps retrying while no server can be reached. */
 const SILENCE_MS_MAX = 30_000;
+/** Pause between rounds of retries while no server can be reached. */
 const PAUSE_MS = 250;
 
-/** The consoles that this page may call. A read goes to whichever of them answers. */
+/**
+ * The page's API client. It knows the console endpoint of each server, and fails over between them.
+ */
 export class Consoles {
-  /** The page's own server comes first. */
+  /** The base URL of each server's console. The one that served the page comes first. */
   readonly origins: readonly string[];
-  /** A proxy has signed the viewer in. It adds their token, and has a path for each console. */
+  /**
+   * Whether the page is behind a sign-in proxy, which adds the viewer's token and has a path for
+   * each server's console.
+   */
   readonly isProxied: boolean;
-  /** The token is kept nowhere but here, so it goes with the page. */
+  /**
+   * The viewer's bearer token, or empty. It is kept only here, so it is gone when the page closes.
+   */
   readonly #token: string;
-  /** A console's controller is aborted while it is found silent, which ends its open calls. */
+  /**
+   * An AbortController for each origin. It is aborted while polls of that server fail, which
+   * cancels its open calls and skips it in new ones.
+   */
   readonly #answering = new Map<string, AbortController>();
 
   constructor(home: string, addresses: readonly string[], token: string, isProxied: boolean) {
@@ -59,7 +73,10 @@ export class Consoles {
     else if (controller.signal.aborted) this.#answering.set(origin, new AbortController());
   }
 
-  /** Makes a call of the API. All are reads, so one that breaks off can be made again elsewhere. */
+  /**
+   * Calls an API method on the first server that answers. All calls are reads, so an interrupted
+   * one is safely retried elsewhere.
+   */
   async call<Input extends DescMessage, Output extends DescMessage>(
     { name, parent, input, output }: Method<Input, Output>,
     request: MessageInitShape<Input>,
@@ -75,7 +92,9 @@ export class Consoles {
     }
   }
 
-  /** Makes one of the calls that only the console has, to one server. */
+  /**
+   * Calls a console-only JSON method, such as `Console/GetFigures`, on one server, without retries.
+   */
   async poll<Answer>(
     origin: string,
     name: string,
@@ -87,7 +106,10 @@ export class Consoles {
     return JSON.parse(new TextDecoder().decode(bytes)) as Answer;
   }
 
-  /** Gives null if no server has said anything. */
+  /**
+   * Tries each available server once. Returns the response's body, or null if none could be
+   * reached.
+   */
   async #postToAny(
     name: string,
     body: Uint8Array<ArrayBuffer>,
@@ -105,7 +127,8 @@ export class Consoles {
         if (error.code !== 'unreachable') refusal = error;
       }
     }
-    // The server's own words are meant for a writer, who has to send the same ids again.
+    // The server's message tells a writer to resend with the same ids, which makes no sense for a
+    // read.
     if (refusal?.message.startsWith('outcome_unknown')) {
       throw new CallError(refusal.code, 'This cannot be read while its units are unavailable.');
     }
@@ -124,13 +147,14 @@ export class Consoles {
       ...(this.#token !== '' && { authorization: `Bearer ${this.#token}` }),
     };
     try {
-      // Without credentials a browser would not show its certificate to the other servers.
+      // Without `credentials`, the browser would not present its client certificate to the other
+      // servers.
       const how = { method: 'POST', credentials: 'include', redirect: 'manual' } as const;
       const response = await fetch(`${origin}/api/${name}`, { ...how, headers, body, signal });
       if (response.ok) return new Uint8Array(await response.arrayBuffer());
       const { code, message } = (await response.json().catch(() => ({}))) as Partial<CallError>;
       if (code !== undefined && message !== undefined) throw new CallError(code, message);
-      // This is no answer of a server.
+      // The response is not from an Evenkeel server, but from a proxy, for example.
       const isTurnedAway =
         response.type === 'opaqueredirect' || [401, 403].includes(response.status);
       if (this.isProxied && isTurnedAway)
@@ -144,12 +168,18 @@ export class Consoles {
   }
 }
 
-/** All servers are called as the page's own was, so that a token never leaves in plaintext. */
+/**
+ * Returns the origin of the console at `address`. It uses the scheme of the page's origin, `home`,
+ * so that an HTTPS page never sends a token in plaintext.
+ */
 export function originAt(home: string, address: string): string {
   return new URL(`${new URL(home).protocol}//${address}`).origin;
 }
 
-/** deploy/oauth2-proxy/ passes calls under this path on to the console at the address. */
+/**
+ * Returns the base URL under which the sign-in proxy (`deploy/oauth2-proxy/`) forwards calls to the
+ * console at `address`.
+ */
 export function pathAt(proxy: string, address: string): string {
   return `${proxy}/servers/${address}`;
 }

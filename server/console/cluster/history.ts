@@ -11,27 +11,31 @@ import { type Moment, momentsOf, type News, type Span, storyOf } from './news.ts
 import { type Picture, pictureOf } from './picture.ts';
 import { reportOf } from './report.ts';
 
-/** The load of the whole cluster in the step that begins at `atMs`. */
+/** One point of the load charts: the whole cluster's load in the interval that begins at `atMs`. */
 export interface Sample {
   readonly atMs: number;
-  /** This is null if no server has recorded the step. */
+  /** Null if no server has recorded this interval. */
   readonly transfersPerSecond: number | null;
   readonly writeTimes: readonly number[];
 }
 
-/** The last hour of the cluster, as far as its servers have recorded it. */
+/**
+ * The cluster's last hour, merged from the servers' histories: load samples, events and incidents.
+ */
 export interface Past {
   readonly recent: readonly Sample[];
   readonly hour: readonly Sample[];
   readonly news: readonly News[];
   readonly spans: readonly Span[];
-  /** Nothing is known before this time. It is null while no server has given a history. */
+  /**
+   * Start of the recorded period, in ms since 1970. Null until a server has returned its history.
+   */
   readonly sinceMs: number | null;
 }
 
 export const NO_PAST: Past = { recent: [], hour: [], news: [], spans: [], sinceMs: null };
 
-/** What one process of a server has recorded. */
+/** The history that one server process has reported so far. */
 interface Recording {
   readonly figures: Figures;
   readonly untilMs: number;
@@ -40,19 +44,29 @@ interface Recording {
   readonly changes: readonly Change[];
 }
 
-/** A process that began to record later than this after its start has dropped its first changes. */
+/**
+ * Maximum delay between a process's start and its first recorded change for that change to be shown
+ * as "Server started". A longer gap means that the oldest changes were dropped.
+ */
 const START_MS_MAX = 600_000;
 
 /**
- * Merges the histories of the servers. One that has restarted, or whose release keeps none, is
- * covered by the others. What a server has told stays here when it ends.
+ * Merges the servers' histories of the last hour. The other servers fill in for one that has
+ * restarted, or whose release keeps no history. A server's history stays here after its process
+ * ends.
  */
 export class History {
   readonly #recordings = new Map<string, Recording>();
-  /** The moments are worked out again only when a change, or the end of a recording, is new. */
+  /**
+   * Cache of the cluster's state changes. `key` differs when a server reports a change or stops
+   * answering.
+   */
   #told: { readonly key: string; readonly moments: readonly Moment[] } = { key: '', moments: [] };
 
-  /** Gives the request that fetches what is new at the server of these figures, or null if nothing is. */
+  /**
+   * Returns the body of the `GetHistory` request that fetches this server's new samples, or null if
+   * it has none.
+   */
   requestFor(figures: Figures): string | null {
     const untilMs = this.#recordings.get(keyOf(figures))?.untilMs ?? 0;
     return !figures.historyMs || figures.historyMs === untilMs ? null : `${untilMs}`;
@@ -80,7 +94,10 @@ export class History {
     }
   }
 
-  /** `answering` are the newest figures of the servers that answer. Their recordings go on. */
+  /**
+   * Returns the merged history. `answering` has the latest metrics of the servers that still
+   * answer, and every other server's view is taken to end at its last sample.
+   */
   past(answering: readonly Figures[]): Past {
     const all = [...this.#recordings.values()].filter(({ changes }) => changes.length > 0);
     if (all.length === 0) return NO_PAST;
@@ -129,17 +146,23 @@ function keyOf({ serverId, startedMs }: Figures): string {
   return `${serverId} ${startedMs}`;
 }
 
-/** Servers sample at the same full second, so changes that lie this close belong together. */
+/**
+ * Rounds a time to the nearest second. Servers sample on the full second, so this groups their
+ * simultaneous changes.
+ */
 function secondOf(ms: number): number {
   return Math.round(ms / RECENT.stepMs) * RECENT.stepMs;
 }
 
-/** Judges each past moment as the present is judged: by the views that the servers had then. */
+/**
+ * Replays the servers' recorded views, and yields the cluster's status for each second in which one
+ * changed. It uses the same rules as the live status.
+ */
 function* picturesOf(
   timelines: readonly Pick<Recording, 'figures' | 'changes'>[],
 ): Iterable<{ atMs: number; picture: Picture }> {
   const changes = timelines.flatMap(({ figures, changes: own }) =>
-    // A view that ends was still true in the second of its last sample.
+    // A view that ends still held during the second of its last sample.
     own.map(({ atMs, view }) => ({
       figures,
       view,
@@ -157,7 +180,7 @@ function* picturesOf(
       (one) => [one.serverId, reportOf(one, undefined)] as const,
     );
     const picture = pictureOf(new Map(reports));
-    // A server that has not read the registry yet knows nothing of the cluster.
+    // A server that has not read the cluster registry yet knows nothing of the cluster.
     if (picture !== null && picture.zones.length > 0) yield { atMs, picture };
   }
 }
@@ -196,13 +219,16 @@ function samplesOf(
 }
 
 /**
- * The leaders' counts add up to the whole only if every leader's history is here. A server that
- * follows all units has counted the whole by itself, but too much while it catches up.
+ * Returns the cluster's transfers per second in one interval, from each server's counts. It takes
+ * the larger of two estimates:
+ * - the sum of the leaders' counts, which is too low if a leader's history is missing;
+ * - the lowest count of a server that replicates all units, because one that is catching up counts
+ *   too many.
  */
 function rateOf(steps: readonly Step[]): number {
   const perSecond = (count: number, ms: number) => (1_000 * count) / Math.max(ms, 1);
   const longestMs = Math.max(...steps.map(({ ms }) => ms));
-  // A server that started or ended within the step covers only a part of it.
+  // A server that started or ended within the interval covers only part of it.
   const led = steps.reduce((sum, step) => sum + step.led, 0);
   const wholes = steps.flatMap(({ applied, ms }) =>
     applied === null ? [] : perSecond(applied, ms),

@@ -2,7 +2,10 @@ import type { Denominated } from '../../../proto/currency.ts';
 import { Cluster, type LedgerInfo } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Consoles } from './consoles.ts';
 
-/** A ledger never changes, so the list is asked for again only when an unknown one is met. */
+/**
+ * A cache of each ledger's currency and decimal places. Ledgers never change, so `ensureLoaded`
+ * fetches the list again only for an unknown ledger.
+ */
 export class Ledgers {
   readonly #consoles: Consoles;
   #known = new Map<number, LedgerInfo>();
@@ -17,12 +20,17 @@ export class Ledgers {
     return ledgers;
   }
 
-  /** Call this before amounts of these rows are shown. */
+  /**
+   * Makes sure that the ledgers of these rows are cached. Call it before formatting their amounts.
+   */
   async learn(rows: readonly { readonly ledger: number }[], signal: AbortSignal): Promise<void> {
     if (rows.some(({ ledger }) => !this.#known.has(ledger))) await this.list(signal);
   }
 
-  /** Amounts of a ledger that nobody has defined are shown in minor units, and say so. */
+  /**
+   * Returns a ledger's currency and decimal places. For an unknown ledger it returns a placeholder
+   * that shows amounts in minor units, and says so.
+   */
   of(ledger: number): Denominated {
     return this.#known.get(ledger) ?? { currency: `minor units of ledger ${ledger}`, scale: 0 };
   }

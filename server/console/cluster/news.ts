@@ -7,14 +7,20 @@ export interface News {
   readonly text: string;
 }
 
-/** A zone was lost in this time, or units could not commit. */
+/**
+ * A period in which a zone was lost or units could not commit. The charts shade it, labelled with
+ * `name`.
+ */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
   readonly name: string;
 }
 
-/** What changed at one time, and how things stood from then on. */
+/**
+ * A change in the cluster's status: the events at `atMs`, and the lost zones and outage from then
+ * on.
+ */
 export interface Moment {
   readonly atMs: number;
   readonly news: readonly string[];
@@ -38,7 +44,10 @@ export function momentsOf(pictures: Iterable<{ atMs: number; picture: Picture }>
   return moments;
 }
 
-/** Gives the lines of "What happened" and the shaded parts of the charts. */
+/**
+ * Turns status changes into the events of the "What happened" log, and the incidents that the
+ * charts shade. Outages shorter than OUTAGE_MS_MIN are left out.
+ */
 export function storyOf(
   moments: readonly Moment[],
   nowMs: number,
@@ -62,7 +71,10 @@ export function storyOf(
   return { news, spans };
 }
 
-/** Tells in sentences what has changed from one picture to the next. */
+/**
+ * Returns a sentence for each difference between two statuses of the cluster, such as "Zone hz1 is
+ * lost."
+ */
 export function newsOf(before: Picture, now: Picture): string[] {
   const news: string[] = [];
   for (const zone of now.zones) {

@@ -1,13 +1,16 @@
 import { unitsText } from '../text/format.ts';
 import { isAway, type Picture, type ServerPicture, type UnitPicture } from './picture.ts';
 
-/** Elections and changes of leader end sooner than this, and are no outage. */
+/**
+ * How long units must be unable to commit before it counts as an outage. Elections and leader
+ * changes end sooner.
+ */
 export const OUTAGE_MS_MIN = 1_500;
 
-/** Some or all units cannot commit. */
+/** A description, for the banner, of a state in which some or all units cannot commit. */
 export interface Outage {
   readonly headline: string;
-  /** Each cause has a sentence, and the section of the manual that says what to do. */
+  /** For each cause, a sentence and the section of the manual that says what to do. */
   readonly causes: readonly { readonly text: string; readonly page: string }[];
 }
 
@@ -22,7 +25,10 @@ const SECTIONS = {
 
 type Cause = keyof typeof SECTIONS;
 
-/** Judges by leaders, voters and disks and never by the load, so an idle cluster has no outage. */
+/**
+ * Returns the outage, or null if all units can commit. It goes by leaders, voters and paused
+ * replicas instead of throughput, so an idle cluster has no outage.
+ */
 export function outageOf(picture: Picture): Outage | null {
   const away = picture.servers.filter(isAway);
   const byCause = Map.groupBy(picture.units, (unit) => causeOf(unit, away));
@@ -46,7 +52,8 @@ function causeOf(unit: UnitPicture, away: readonly ServerPicture[]): Cause | nul
   const { leader, voters, standstills } = unit;
   const present = voters.filter((id) => !away.some((server) => server.id === id));
   const isMajority = (some: readonly number[]) => 2 * some.length > voters.length;
-  // Without a majority a leader steps down, so one that still leads has other voters by now.
+  // A leader without a majority steps down, so a unit that still has one must have changed its
+  // voters.
   if (!leader && voters.length > 0 && !isMajority(present)) return 'no majority';
   const writing = present.filter((id) => standstills.get(id) !== 'disk full');
   if (writing.length < present.length && !isMajority(writing)) return 'disk full';

@@ -10,7 +10,7 @@ import { reportOf } from './report.ts';
 const DAY_MS = 86_400_000;
 const ALL = [1, 2, 3];
 
-/** Each of three servers has a zone of its own, and a copy of the one unit. */
+/** Each of 3 servers is in its own zone, and has a replica of the only unit. */
 function view(
   id: number,
   hears: number[],
@@ -45,7 +45,7 @@ const alerts = (of: Picture, origins = ['http://h1:2', 'http://h2:2']) =>
   );
 const healthy = picture(...ALL.map((id) => view(id, ALL)));
 
-it('names no leader who is lost, and tells of the loss and of the successor', () => {
+it('shows no lost server as leader, and reports the loss and the new leader', () => {
   const lost = picture(view(2, [3]), view(3, [2]));
   expect(states(lost)).toEqual(['lost', 'up', 'up']);
   expect(alerts(healthy)).toEqual([]);
@@ -67,7 +67,7 @@ it('does not believe a server that is cut off and thinks that it leads', () => {
   expect(cut.units).toMatchObject([{ leader: 3, replicaLag: 11, booksLag: 2, crossings: 0 }]);
 });
 
-it('takes no server for lost that only the browser does not reach, and says why figures lack', () => {
+it('does not count a server as lost if only the browser cannot reach it, and says why its metrics are missing', () => {
   const alone = picture(view(1, ALL));
   expect(states(alone)).toEqual(['up', 'heard', 'heard']);
   expect(alerts(alone)).toEqual([
@@ -77,11 +77,11 @@ it('takes no server for lost that only the browser does not reach, and says why 
   expect(alerts(alone, ['http://h1:2'])[0]).toMatch(/reload the page/);
 });
 
-it('does not call a unit leaderless of which it sees no copy', () => {
+it('does not call a unit leaderless if it sees none of its replicas', () => {
   expect(picture(view(2, ALL, {}, { replicas: [] })).units[0]!.leader).toBeNull();
 });
 
-it('tells of certificates that have ended before those that end soon', () => {
+it('lists expired certificates before those that expire soon', () => {
   const ending = (id: number, days: number, endsSoon: boolean) =>
     view(id, ALL, {}, { certificate: { endsMs: days * DAY_MS, endsSoon } });
   expect(alerts(picture(ending(1, 9, true), ending(2, -1, true), ending(3, 99, false)))).toEqual([
@@ -97,7 +97,7 @@ const outage = (...views: Figures[]) => {
 const NOTHING = 'The bank books nothing: no unit can commit.';
 const PAGE = 'docs/operate/troubleshoot.md';
 
-it('sees no outage in an idle cluster, nor in one that has lost a follower or a full one', () => {
+it('sees no outage in an idle cluster, nor if a follower is lost or its disk is full', () => {
   expect(outageOf(healthy)).toBeNull();
   expect(outage(view(1, [2]), view(2, [1]))).toBeNull();
   expect(outage(view(1, ALL), view(2, ALL), view(3, ALL, { standstill: 'disk full' }))).toBeNull();
@@ -136,7 +136,7 @@ it('calls a unit empty only if a replica says so and none disagrees', () => {
   expect(isEmpty({})).toBe(false);
 });
 
-it('counts rates by the clock of one process', () => {
+it('computes rates only within one process of a server', () => {
   const first = reportOf(view(1, ALL, { transfers: 100 }), undefined);
   const later = { uptimeMs: 1_500, cpuMs: 250 };
   const second = reportOf(view(1, ALL, { transfers: 600 }, later), first);

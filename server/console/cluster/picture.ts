@@ -2,17 +2,26 @@ import type { Figures, MemberFigures, ReplicaFigures, ZoneFigures } from '../wir
 import type { Rates, Report } from './report.ts';
 
 /**
- * A server that is `heard` works, by the word of others, but tells this page nothing itself. One
- * that is `cut off` answers the page, but no other server hears it.
+ * A server's reachability:
+ * - `up`: it answers this page, and is not cut off.
+ * - `heard`: it doesn't answer this page, but other servers hear from it.
+ * - `cut off`: it answers this page, but neither hears nor is heard by other servers.
+ * - `lost`: it doesn't answer this page, and no server that does hears from it.
  */
 export type ServerState = 'up' | 'heard' | 'cut off' | 'lost';
 
 export interface ServerPicture extends Omit<MemberFigures, 'isHeard'> {
   readonly state: ServerState;
-  /** Both are null unless the server answers. */
+  /** The server's latest metrics, or null if it doesn't answer this page. */
   readonly figures: Figures | null;
+  /**
+   * Rates between the last two polls. Null if the server doesn't answer, or has answered only once.
+   */
   readonly rates: Rates | null;
-  /** The server has a copy of these units, or had when it last told. */
+  /**
+   * The units of which the server had a replica when it last answered. If it never has, the units
+   * that it leads.
+   */
   readonly holds: readonly number[];
   readonly leads: readonly number[];
 }
@@ -22,16 +31,24 @@ export interface ZonePicture extends ZoneFigures {
   readonly isLost: boolean;
 }
 
-/** Each lag is that of the copy that lags most, of those on servers that answer. */
+/**
+ * One unit's status, merged from its replicas on the servers that answer. Each lag is the worst
+ * among them.
+ */
 export interface UnitPicture {
   readonly id: number;
-  /** This is 0 if nobody leads, and null if no server with a copy answers. */
+  /**
+   * The leader's server id: 0 if there is no leader, and null if no server with a replica answers.
+   */
   readonly leader: number | null;
   readonly term: number;
   readonly voters: readonly number[];
-  /** Says for each server that books nothing of the unit why that is. */
+  /**
+   * Why a server has paused this unit (`disk full` or `audit log behind`), by server id. Servers
+   * that have not are absent.
+   */
   readonly standstills: ReadonlyMap<number, string>;
-  /** True if a replica says that the unit has no account, and none says otherwise. */
+  /** Whether a replica reports that the unit has no accounts, and none reports otherwise. */
   readonly isEmpty: boolean;
   readonly epoch: number;
   readonly transfersPerSecond: number;
@@ -43,9 +60,12 @@ export interface UnitPicture {
   readonly unsignedMs: number;
 }
 
-/** What the views of all servers come to. */
+/** The status of the whole cluster, merged from the metrics of all servers that answer. */
 export interface Picture {
-  /** Zones, members and rules are as this server has them. */
+  /**
+   * The metrics of the server with the best view of the cluster registry. Zones, members and
+   * settings come from it.
+   */
   readonly registry: Figures;
   readonly zones: readonly ZonePicture[];
   readonly servers: readonly ServerPicture[];
@@ -56,7 +76,10 @@ export function isAway({ state }: Pick<ServerPicture, 'state'>): boolean {
   return state === 'lost' || state === 'cut off';
 }
 
-/** `reports` are by server. Gives null if none of them answers. */
+/**
+ * Merges the servers' latest reports, keyed by server id, into the cluster's status. Returns null
+ * if no server answers.
+ */
 export function pictureOf(reports: ReadonlyMap<number, Report>): Picture | null {
   const fresh = [...reports.values()].filter(({ isFresh }) => isFresh);
   const views = fresh.map(({ figures }) => figures);
@@ -89,7 +112,10 @@ export function pictureOf(reports: ReadonlyMap<number, Report>): Picture | null 
   return { registry, zones, servers, units };
 }
 
-/** The registry's leader knows best, and a server that has not read the registry yet least. */
+/**
+ * Ranks how current a server's view of the cluster registry is: 3 for the registry's leader, 2 if
+ * it knows the leader, 1 if it doesn't, and 0 if it has not read the registry yet.
+ */
 function standing({ serverId, registryLeader, zones }: Figures): number {
   if (registryLeader === serverId) return 3;
   return registryLeader === 0 ? Math.min(zones.length, 1) : 2;
@@ -125,7 +151,7 @@ function unitOf(
   const named = copies.find((copy) => copy.term === term && copy.leader !== 0)?.leader ?? 0;
   const leader = isAway({ state: states.get(named) ?? 'lost' }) ? 0 : named;
   const commit = most((copy) => copy.commit);
-  // A copy that lags still shows crossings that ended long ago.
+  // A lagging replica still shows cross-unit transfers that ended long ago.
   const newest = copies.toSorted((a, b) => b.applied - a.applied)[0];
   return {
     id,

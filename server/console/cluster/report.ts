@@ -1,18 +1,18 @@
 import type { Figures } from '../wire/figures.ts';
 
-/** The last that a server has told this page, with what has changed since the time before. */
+/** The metrics that a server last returned to this page, and the rates since the poll before. */
 export interface Report {
   readonly figures: Figures;
-  /** The server has answered the last time that it was asked. */
+  /** Whether the server answered its most recent poll. */
   readonly isFresh: boolean;
-  /** The first figures of a process give no rates. */
+  /** Rates between the last two polls. Null after the first poll of a server process. */
   readonly rates: Rates | null;
 }
 
 export interface Rates {
-  /** Maps a unit to the transfers a second that the server has applied as its leader. */
+  /** Transfers per second that the server applied as leader, by unit. */
   readonly transfers: ReadonlyMap<number, number>;
-  /** 1 stands for all of one core. */
+  /** CPU use, where 1 is one full core. */
   readonly cpu: number;
 }
 
@@ -22,7 +22,7 @@ export function reportOf(figures: Figures, last: Report | undefined): Report {
   const ms = figures.uptimeMs - before.uptimeMs;
   if (ms <= 0) return { ...last, isFresh: true };
   const led = new Map(before.replicas.map(({ unit, transfers }) => [unit, transfers]));
-  // The count of a replica that has left and come back begins anew.
+  // The counter restarts at 0 if the replica was removed and created again.
   const transfers = figures.replicas.map(({ unit, transfers: now }): [number, number] => [
     unit,
     (Math.max(0, now - (led.get(unit) ?? 0)) * 1_000) / ms,

@@ -7,26 +7,41 @@ import { type Picture, pictureOf } from './picture.ts';
 import { type Report, reportOf } from './report.ts';
 
 const PERIOD_MS = 500;
-/** With more units than this the figures are large, and are asked for half as often. */
+/** Above this number of units the metrics are large, so they are polled half as often. */
 const MANY_UNITS = 64;
-/** A server that takes longer counts as silent, and reads go to another one. */
+/**
+ * Timeout of a poll. A server that takes longer counts as unreachable, and reads go to another one.
+ */
 const ANSWER_MS_MAX = 3_000;
-/** Each refusal costs the server a handshake, so one that refuses is asked only this often. */
+/**
+ * Pause before polling a server again after it refused, because each refusal costs it a new
+ * handshake.
+ */
 const AFTER_REFUSAL_MS = 2_000;
-/** A proxy may have renewed a refused token after this time. */
+/**
+ * Pause before polling again after a proxy's token was refused. The proxy may have renewed it by
+ * then.
+ */
 const AFTER_PROXY_TOKEN_MS = 30_000;
 
-/** All that the page knows of the cluster at one moment. */
+/** Everything that the page knows about the cluster after a round of polls. */
 export interface Sight {
   readonly picture: Picture | null;
   readonly viewer: Viewer | null;
-  /** Reads go to this server. If it is null none answers, and the picture is an old one. */
+  /**
+   * The id of the server that reads go to. Null if none answers, in which case `picture` is stale.
+   */
   readonly source: number | null;
-  /** The servers say this, and show nothing until they are given a name. */
+  /**
+   * The servers' error message if they show nothing until the viewer authenticates, or else null.
+   */
   readonly wantsName: string | null;
-  /** The last refusal of another kind, while no server answers. */
+  /**
+   * The error to show while no server answers, unless the cause is missing authentication.
+   * Otherwise null.
+   */
   readonly refusal: string | null;
-  /** The browser gets the figures of these servers from these consoles. */
+  /** The origin of each answering server's console, by server id. */
   readonly origins: ReadonlyMap<number, string>;
   readonly outage: Outage | null;
   readonly past: Past;
@@ -43,7 +58,7 @@ export const BLIND: Sight = {
   past: NO_PAST,
 };
 
-/** How it stands with the console at one origin. */
+/** The polling state of one server's console. */
 interface Line {
   readonly origin: string;
   isAsked: boolean;
@@ -51,7 +66,10 @@ interface Line {
   outcome: FiguresAnswer | CallError | null;
 }
 
-/** Asks every console for its figures, each by itself, so that a silent one holds up no other. */
+/**
+ * Polls every server's console for metrics and history, and passes the merged state to `show`. Each
+ * is polled independently, so a silent server delays no other.
+ */
 export class Watch {
   readonly #consoles: Consoles;
   readonly #show: (sight: Sight) => void;
@@ -59,7 +77,7 @@ export class Watch {
   readonly #history = new History();
   #lines: Line[];
   #sight = BLIND;
-  /** Some units have been unable to commit since this time. */
+  /** Monotonic time since which some unit has been unable to commit, or null if all can. */
   #stoppedSinceMs: number | null = null;
   #isStopped = false;
 
@@ -102,13 +120,16 @@ export class Watch {
     if (!(line.outcome instanceof CallError)) await this.#askForHistory(line, line.outcome);
     line.isAsked = false;
     if (!(outcome instanceof CallError) || outcome.code === 'unreachable') return;
-    // Asking again with this credential would only fill the access log with refusals.
+    // Retrying with a refused credential would only fill the access log with refusals.
     const renewedMs = this.#consoles.isProxied ? AFTER_PROXY_TOKEN_MS : Number.POSITIVE_INFINITY;
     const waitMs = outcome.code === 'unauthenticated' ? renewedMs : AFTER_REFUSAL_MS;
     line.notBeforeMs = Date.now() + waitMs;
   }
 
-  /** If this fails, the next figures lead to another try. */
+  /**
+   * Fetches a server's new history, if its metrics show that there is any. A failure is ignored,
+   * and the next poll retries.
+   */
   async #askForHistory(line: Line, { figures }: FiguresAnswer): Promise<void> {
     const request = this.#history.requestFor(figures);
     if (request === null) return;
@@ -125,11 +146,13 @@ export class Watch {
       return new CallError('other_cluster', 'Another cluster answers here now: reload the page.');
     }
     this.#reports.set(serverId, reportOf(answer.figures, this.#reports.get(serverId)));
-    // The page's own server may be listed under another name as well.
+    // The page's own server may also be listed under another address, and shouldn't be polled
+    // twice.
     const own = members.find(({ id }) => id === serverId)?.consoleAddress;
     const home = this.#consoles.origins[0]!;
     if (this.#consoles.isProxied && line.origin !== home) {
-      // The proxy has its paths, and its root may lead to another server each time.
+      // The proxy's per-server paths work, so stop polling its root, which may reach a different
+      // server each time.
       this.#lines = this.#lines.filter(({ origin }) => origin !== home);
       this.#consoles.noteAnswering(home, false);
     } else if (line.origin === home && own) {
@@ -169,7 +192,10 @@ export class Watch {
     return { ...sight, source: null, refusal: refusal ?? (isOver ? 'No server answers.' : null) };
   }
 
-  /** An outage counts only once it has lasted longer than an election. */
+  /**
+   * Returns `outage` once it has lasted OUTAGE_MS_MIN, which is longer than an election, and null
+   * until then.
+   */
   #lasting(outage: Outage | null): Outage | null {
     const nowMs = performance.now();
     this.#stoppedSinceMs = outage === null ? null : (this.#stoppedSinceMs ?? nowMs);

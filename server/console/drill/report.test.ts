@@ -16,12 +16,12 @@ it('reads a line for each run', () => {
   ]);
 });
 
-it('reads runs between empty lines, and those that are spread over many', () => {
+it('reads runs separated by empty lines, and runs that span many lines', () => {
   const text = `${line({})}\r\n\r\n${JSON.stringify({ ...RUN, seed: 8 }, null, 2)}\n`;
   expect(drillReportsOf(text).map(({ seed }) => seed)).toEqual([7, 8]);
 });
 
-it('takes no colon in a text for a key', () => {
+it('does not mistake a colon in a string for a key', () => {
   const drill = '":"\\';
   expect(drillReportsOf(line({ drill }))).toMatchObject([{ drill }]);
 });

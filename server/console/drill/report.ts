@@ -5,14 +5,17 @@ export interface DrillCheck {
   readonly pass: boolean;
 }
 
-/** One run of a drill. A figure is null for a time that never came. */
+/**
+ * The result of one run of a failure drill. A number is null if the run has no value for it, such
+ * as a recovery that never happened.
+ */
 export interface DrillReport {
   readonly drill: string;
   readonly seed: number;
   readonly mode: string;
   readonly topology: string;
   readonly passed: boolean;
-  /** The run had no bounds. */
+  /** Whether the run checked only safety, and no bounds on availability. */
   readonly isSafetyOnly: boolean;
   readonly checks: readonly DrillCheck[];
   readonly transfersPerSecond: number | null;
@@ -23,8 +26,13 @@ export interface DrillReport {
   readonly longestGapMs: number | null;
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
-  /** Only a report's page has these two, and its JSON line neither. */
+  /**
+   * What the drill expects to happen, in words. Only HTML reports have it, so it is null for JSON.
+   */
   readonly hypothesis: string | null;
+  /**
+   * The run's throughput and latency over time. Only HTML reports have it, so it is null for JSON.
+   */
   readonly timeline: Timeline | null;
 }
 
@@ -41,8 +49,8 @@ const STEPS_MAX = 10_000;
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"' };
 
 /**
- * Reads the page that `--report` has written, or the lines of `--json`. A page is searched as text
- * and never parsed as markup, so nothing in a file can run. Throws RangeError.
+ * Parses a drill's results: the HTML page of `--report`, or the lines of `--json`. HTML is searched
+ * as text and never parsed as markup, so nothing in the file can run. Throws RangeError.
  */
 export function drillReportsOf(text: string): DrillReport[] {
   if (text.startsWith('{"format":"evenkeel run')) {
@@ -73,14 +81,18 @@ export function drillReportsOf(text: string): DrillReport[] {
 }
 
 function runsOf(text: string): DrillReport[] {
-  // An object begins at the start of a line, also where a tool such as jq has spread it over many.
+  // Each run's object begins at the start of a line, even if a tool such as jq has pretty-printed
+  // it.
   const runs = list(text.trim().split(/\n(?=\{)/), 'runs', RUNS_MAX);
   return runs.map((run) => reportOf(parsed(run as string)));
 }
 
-/** `JSON.parse` keeps the last of two values, so the keys that it gives are held against the colons. */
+/**
+ * Parses JSON, and throws if an object has a duplicate key, which `JSON.parse` would silently drop.
+ * It compares the number of keys parsed with the number of colons outside strings.
+ */
 function parsed(json: string): unknown {
-  // The reviver is also called for the whole value.
+  // Starts at -1, because the reviver is also called for the root value.
   let keys = -1;
   const value: unknown = JSON.parse(json, function (this: unknown, _, one: unknown) {
     if (!Array.isArray(this)) keys += 1;

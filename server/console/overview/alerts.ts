@@ -7,7 +7,10 @@ export interface Alert {
   readonly text: string;
 }
 
-/** Lists what somebody should see to, the worst first. The page may call `origins` alone. */
+/**
+ * Lists the problems that need an operator's attention, worst first. `origins` are the server
+ * consoles that this page may call.
+ */
 export function alertsOf(
   picture: Picture,
   origins: readonly string[],

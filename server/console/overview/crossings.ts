@@ -9,7 +9,10 @@ import { hidden, type Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
 import { numberOf } from '../text/u128.ts';
 
-/** Each unit that is asked costs two lines of the access log, so only the slowest are. */
+/**
+ * Maximum units to query, those with the oldest open transfers first. Each query adds 2 lines to
+ * the access log.
+ */
 const UNITS_ASKED_MAX = 8;
 const ROWS_OF_UNIT_MAX = 200;
 const PAGE_ROWS = 8;
@@ -19,7 +22,7 @@ interface Props {
   readonly units: readonly UnitPicture[];
 }
 
-/** Lists the money that has left one unit and not arrived in another, when somebody asks. */
+/** Lists, at the press of a button, the cross-unit transfers (crossings) that are in flight. */
 export function Crossings(props: Props): Markup {
   const [round, setRound] = useState(0);
   return section(

@@ -9,11 +9,13 @@ import type { Format } from '../text/format.ts';
 import { BUCKETS, quantileMs } from '../wire/buckets.ts';
 import { RECENT } from '../wire/history.ts';
 
-/** The charts begin this wide, and grow with the history. */
+/** Minimum time span of the load charts. They widen as history accumulates. */
 const SPAN_MS_MIN = 60_000;
-/** The tile of latency tells of the writes in so many seconds. */
+/** Number of recent 1-second samples that the latency tile covers. */
 const LATENCY_STEPS = 5;
-/** A crossing or a checkpoint that takes this long waits for something. */
+/**
+ * Age above which an open cross-unit transfer or an unsigned audit record is shown as a warning.
+ */
 const SLOW_MS = 5_000;
 
 export function loadTiles(picture: Picture, past: Past, format: Format): Markup {
@@ -80,7 +82,10 @@ function certificateTile({ servers }: Picture, format: Format): Tile {
   };
 }
 
-/** Draws the last hour, or the last five minutes second by second. */
+/**
+ * Charts throughput and write latency over the last hour, or over the last 5 minutes second by
+ * second.
+ */
 export function LoadCharts({ past, format }: { past: Past; format: Format }): Markup {
   const [wantsRecent, setWantsRecent] = useState(false);
   const isLong = (past.hour.at(-1)?.atMs ?? 0) - (past.hour[0]?.atMs ?? 0) >= RECENT.keptMs;

@@ -16,7 +16,10 @@ import { zones } from './zones.ts';
 
 const NEWS_MAX = 500;
 
-/** Shows the whole cluster, live. A pause holds it still for whoever needs time to read it. */
+/**
+ * The live dashboard of the whole cluster. Its Pause button freezes the display, for those who need
+ * time to read it.
+ */
 export function Overview({ session, sight: live }: { session: Session; sight: Sight }): Markup {
   const [paused, pause] = useState<Sight | null>(null);
   const { past, outage, origins, source, ...sight } = paused ?? live;
@@ -60,7 +63,10 @@ function verdict([worst]: readonly Alert[], isOutage: boolean): Markup {
   return badge(worst.tone, worst.tone === 'bad' ? 'degraded' : 'needs attention');
 }
 
-/** A screen reader reads out what is added to a log, and none of the figures that change. */
+/**
+ * Renders the "What happened" log, newest first. It has the ARIA role `log`, so a screen reader
+ * announces new events, and none of the changing metrics.
+ */
 function newsLog({ news, sinceMs }: Past, format: Format): Markup {
   const lines = news
     .slice(-NEWS_MAX)

@@ -8,7 +8,9 @@ import { type Column, longTable } from '../parts/table.ts';
 import type { CheckpointsAnswer } from '../wire/figures.ts';
 
 const PAGE_ROWS = 16;
-/** Checkpoints are asked for after this time, and 30 ms more for each log. */
+/**
+ * Base interval between polls for audit log checkpoints. CHECKPOINTS_LOG_MS is added for each unit.
+ */
 const CHECKPOINTS_MS = 2_000;
 const CHECKPOINTS_LOG_MS = 30;
 const ANSWER_MS_MAX = 10_000;
@@ -21,7 +23,7 @@ interface Props {
   readonly isPaused: boolean;
 }
 
-/** Lists the units, each with its leader, its lags and its newest checkpoint. */
+/** Renders the table of units, each with its leader, lags and newest audit log checkpoint. */
 export function Units(props: Props): Markup {
   const { session, picture } = props;
   const { format } = session;
@@ -74,7 +76,10 @@ function leaderText({ leader }: UnitPicture, { servers }: Picture): Markup {
   return `server ${leader} (${servers.find(({ id }) => id === leader)?.zone})`;
 }
 
-/** Asks the server that holds most logs, and others only for units that it lacks. */
+/**
+ * Polls for the newest checkpoint of each audit log, keyed by unit, or by 0 for the log over all
+ * units. It asks the server with the most replicas, and others only if they add a unit.
+ */
 function useCheckpoints(props: Props, isWanted: boolean): ReadonlyMap<number, Checkpoint> {
   const [checkpoints, setCheckpoints] = useState(new Map<number, Checkpoint>());
   const newest = useRef(props);
@@ -98,7 +103,7 @@ function useCheckpoints(props: Props, isWanted: boolean): ReadonlyMap<number, Ch
       );
       const notes = (await Promise.all(answers)).flat();
       if (isOver) return;
-      // Each checkpoint shows its time, so the last ones may stay while no newer come.
+      // Keep the old checkpoints if none arrive. Each shows its time, so they don't mislead.
       if (notes.length > 0)
         setCheckpoints(new Map(notes.map(({ log, note }) => [log, checkpointOf(note)])));
       const waitMs = CHECKPOINTS_MS + CHECKPOINTS_LOG_MS * picture.units.length;

@@ -3,7 +3,7 @@ import { html, type Markup } from '../parts/html.ts';
 import { badge, facts, type Tone } from '../parts/pieces.ts';
 import { type Format, unitsText } from '../text/format.ts';
 
-/** With more units than this their marks are small, and bear no number. */
+/** Above this number of units, each is drawn as a small square without its number. */
 const NUMBERED_UNITS_MAX = 32;
 
 const TONES: Record<ServerState, Tone> = {
@@ -17,7 +17,7 @@ export function stateBadge({ state }: ServerPicture): Markup {
   return badge(TONES[state], state === 'heard' ? 'no figures' : state);
 }
 
-/** Draws each zone with its servers, and on each server the units that it holds and leads. */
+/** Draws each zone with its servers, and on each server the units that it replicates and leads. */
 export function zones(picture: Picture, format: Format): Markup {
   const isDense = picture.units.length > NUMBERED_UNITS_MAX;
   return html`<section aria-label="Zones">

@@ -3,18 +3,21 @@ import { html, type Markup } from './html.ts';
 
 export interface ChartProps {
   readonly title: string;
-  /** The first line is filled. Each has a value, or null, for every time. */
+  /**
+   * The series to draw. Each has a value, or null for a gap, for every entry of `times`. The area
+   * under the first is filled.
+   */
   readonly lines: readonly { readonly name: string; readonly values: readonly (number | null)[] }[];
   readonly times: readonly number[];
   readonly fromMs: number;
   readonly toMs: number;
-  /** These spans of time are shaded. */
+  /** Time ranges to shade, each with a label. */
   readonly bands?: readonly { readonly fromMs: number; readonly toMs: number; name: string }[];
   readonly timeText: (ms: number) => string;
   readonly valueText: (value: number) => string;
 }
 
-/** The drawing is stretched to its box, so all its text stands outside of it. */
+/** A line chart over time. The SVG is stretched to fit its box, so all text is HTML outside it. */
 export function Chart(props: ChartProps): Markup {
   const { title, lines, times, fromMs, toMs, bands = [], timeText, valueText } = props;
   const [pointedShare, point] = useState<number | null>(null);
@@ -71,14 +74,14 @@ export function Chart(props: ChartProps): Markup {
   </figure>`;
 }
 
-/** Gives a round number whose half is one too. */
+/** Returns the top of the y axis: a round number of at least `value`, whose half is round too. */
 function roundAbove(value: number): number {
   const least = Math.max(value, 2);
   const power = 10 ** Math.floor(Math.log10(least));
   return [1, 2, 3, 4, 6, 8, 10].find((step) => step * power >= least)! * power;
 }
 
-/** A line is broken where it has no value. */
+/** Splits a series at its nulls into unbroken line segments. */
 function runsOf<Dot>(dots: readonly (Dot | null)[]): Dot[][] {
   const runs: Dot[][] = [[]];
   for (const dot of dots) {

@@ -1,13 +1,17 @@
 import htmModule from 'htm';
 import { type ComponentChildren, h } from 'preact';
 
-/** The library declares its types as those of CommonJS, though browsers get its ES module. */
+/**
+ * The `htm` library, recast because its types are declared for CommonJS, while browsers load its ES
+ * module.
+ */
 const htm = htmModule as unknown as typeof htmModule.default;
 
 export type Markup = ComponentChildren;
 
 /**
- * Makes elements of a template. What is put into it stays text. Components are put in by `h`, for
- * the compiler does not look into templates.
+ * Tagged template that builds Preact elements. Interpolated strings stay text, so they can't inject
+ * HTML. Create components with `h` instead, because the compiler can't check props inside a
+ * template.
  */
 export const html: (strings: TemplateStringsArray, ...values: unknown[]) => Markup = htm.bind(h);

@@ -2,14 +2,20 @@ import { useEffect, useState } from 'preact/hooks';
 import { html, type Markup } from './html.ts';
 
 export interface Loaded<Value> {
-  /** The value from before stays while the next one is loaded, so that nothing jumps. */
+  /**
+   * The loaded value. Undefined before the first load and after an error. The previous value stays
+   * during a reload, so that the layout doesn't jump.
+   */
   readonly value: Value | undefined;
   readonly error: Error | null;
   readonly isLoading: boolean;
   readonly again: () => void;
 }
 
-/** Loads anew whenever one of `inputs` changes, and gives up what was under way. */
+/**
+ * A hook that runs `load` on mount and whenever one of `inputs` changes, aborting any load in
+ * progress.
+ */
 export function useLoaded<Value>(
   load: (signal: AbortSignal) => Promise<Value>,
   inputs: readonly unknown[] = [],
@@ -35,7 +41,10 @@ export function useLoaded<Value>(
   return { ...state, again: () => setRound(round + 1) };
 }
 
-/** A RangeError tells of what somebody has typed, so asking again would not help. */
+/**
+ * Renders a load's state: "Loading…", the value, or the error with a retry button. A RangeError
+ * means bad user input, so it gets no button.
+ */
 export function shown<Value>(loaded: Loaded<Value>, show: (value: Value) => Markup): Markup {
   const { value, error, isLoading, again } = loaded;
   if (error !== null) {

@@ -4,7 +4,7 @@ import { html, type Markup } from './html.ts';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
 
-/** The page moves the focus here when its view changes. */
+/** Renders a view's main heading, which receives the keyboard focus when the view changes. */
 export function heading(text: Markup, beside?: Markup): Markup {
   return html`<div class="heading"><h1 tabindex="-1">${text}</h1>${beside}</div>`;
 }
@@ -17,7 +17,10 @@ export function badge(tone: Tone, text: string): Markup {
   return html`<span class="badge ${tone}">${text}</span>`;
 }
 
-/** Isolates a user's text, so that its direction of writing can't reorder what stands beside it. */
+/**
+ * Wraps user-supplied text in `<bdi>`, so that right-to-left text can't reorder what is next to it.
+ * Returns null if it is empty.
+ */
 export function userText(text: string): Markup {
   return text === '' ? null : html`<bdi>${text}</bdi>`;
 }
@@ -26,7 +29,7 @@ export function problem(text: string): Markup {
   return html`<p class="note bad" role="alert">${text}</p>`;
 }
 
-/** Rows without a value are left out. */
+/** Renders label-value rows as a definition list. Rows whose value is null are left out. */
 export function facts(rows: readonly (readonly [string, Markup])[]): Markup {
   const given = rows.filter(([, value]) => value !== null);
   return html`<dl class="facts">
@@ -56,14 +59,19 @@ export function moment(format: Format, ns: bigint): Markup {
   return html`<span title=${exactTime(ns)}>${format.moment(ns)}</span>`;
 }
 
-/** A long id is shortened in the middle, unless `isWhole`. */
+/**
+ * Renders a link to an account or transfer. A long id is shortened in the middle, unless `isWhole`.
+ */
 export function idLink(kind: 'account' | 'transfer', id: bigint, isWhole = false): Markup {
   const text = idText(id);
   const shown = isWhole || text.length <= 20 ? text : `${text.slice(0, 8)}…${text.slice(-6)}`;
   return html`<a class="id" href="#/${kind}/${text}" title=${text}>${shown}</a>`;
 }
 
-/** Goes to `path` with the fields of the form, so that the address keeps what was asked. */
+/**
+ * Returns a form event handler that navigates to `path` with the form's fields as the query, so
+ * that the URL records the search.
+ */
 export function goTo(path: string): (event: Event) => void {
   return (event) => {
     event.preventDefault();

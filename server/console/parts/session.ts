@@ -5,7 +5,10 @@ import type { Format } from '../text/format.ts';
 import type { Viewer } from '../wire/figures.ts';
 import { html, type Markup } from './html.ts';
 
-/** Every view reads and writes by these. Another viewer, or other rights, get another session. */
+/**
+ * What every view needs: the API client, caches, formatting and the viewer. It is replaced when the
+ * viewer or their rights change.
+ */
 export interface Session {
   readonly consoles: Consoles;
   readonly ledgers: Ledgers;
@@ -14,7 +17,10 @@ export interface Session {
   readonly viewer: Viewer;
 }
 
-/** Says why the viewer does not see `what`, or gives null if they have one of the roles. */
+/**
+ * Returns null if the viewer has one of `roles`, or else a notice that the content is hidden.
+ * `what` begins the sentence, as in "Trial balances are".
+ */
 export function hidden({ viewer }: Session, what: string, ...roles: string[]): Markup {
   if (roles.some((role) => viewer.roles.includes(role))) return null;
   return html`<p class="note">

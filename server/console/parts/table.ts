@@ -7,14 +7,14 @@ export interface Column<Row> {
   readonly name: string;
   readonly cell: (row: Row) => Markup;
   readonly isNumber?: true;
-  /** The column is left out if it is empty in all rows. */
+  /** Whether to leave the column out if it is empty in all rows. */
   readonly isOptional?: true;
 }
 
 export interface Table<Row> {
-  /** A screen reader calls the table by this name. */
+  /** The table's accessible name, for screen readers. */
   readonly name: string;
-  /** The first column names its row. */
+  /** The table's columns. The first is the row header. */
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
   readonly total?: Row;
@@ -22,7 +22,10 @@ export interface Table<Row> {
 
 const NARROW_COLUMNS_MAX = 4;
 
-/** On a small screen a long row becomes a card, whose cells take their names from `data-name`. */
+/**
+ * Renders a table. If it has more than 4 columns, each row becomes a card on a small screen, with
+ * cells labelled by `data-name`.
+ */
 export function table<Row>({ name, columns: all, rows, total }: Table<Row>): Markup {
   const columns = all.filter(({ isOptional, cell }) => !isOptional || rows.some(cell));
   const kindOf = (column: Column<Row>) => (column.isNumber ? 'number' : undefined);
@@ -48,12 +51,16 @@ export function table<Row>({ name, columns: all, rows, total }: Table<Row>): Mar
 export interface Pager {
   readonly name: string;
   readonly text: string;
-  /** A way that leads nowhere is null. */
+  /** Goes to the previous page. Null on the first page. */
   readonly back: (() => void) | null;
+  /** Goes to the next page. Null on the last page. */
   readonly on: (() => void) | null;
 }
 
-/** A button that is really disabled would drop the keyboard's focus. */
+/**
+ * Renders the Previous and Next buttons. They use `aria-disabled`, because a really disabled button
+ * would lose the keyboard focus.
+ */
 export function pager({ name, text, back, on }: Pager, beside?: Markup): Markup {
   const button = (label: string, go: (() => void) | null) =>
     html`<button type="button" aria-disabled=${go === null} onClick=${go}>${label}</button>`;
@@ -63,15 +70,15 @@ export function pager({ name, text, back, on }: Pager, beside?: Markup): Markup 
 }
 
 export interface Paging<Row> {
-  /** The default is 50. */
+  /** Rows per page. The default is 50. */
   readonly pageRows?: number;
-  /** The table opens at the page of the row with this index. */
+  /** Index of the row whose page is shown first. */
   readonly firstRow?: number;
-  /** With this, any page can be chosen by its first row. */
+  /** If given, a drop-down jumps to any page, and this labels each page by its first row. */
   readonly labelOf?: (row: Row) => string;
 }
 
-/** Shows rows that are all here, a page at a time. */
+/** Renders a table with client-side pagination, for rows that are all in memory. */
 export function longTable<Row>(all: Table<Row>, format: Format, paging: Paging<Row> = {}): Markup {
   return h(LongTable<Row>, { all, format, ...paging });
 }

@@ -1,6 +1,7 @@
 /**
- * Reads an amount as people type it, such as 49.99, 49,99, 1,500.00 or 1.500,00, in minor units. A sign
- * is left out, since a search finds both directions. Throws RangeError.
+ * Parses an amount as people type it, such as 49.99, 49,99, 1,500.00 or 1.500,00, into minor units.
+ * `scale` is the number of decimal places. A sign is ignored, because a search finds both
+ * directions. Throws RangeError.
  */
 export function parseAmount(text: string, scale: number): bigint {
   const plain = text

@@ -37,7 +37,7 @@ it('loses no digit of any amount, at any scale', () => {
   );
 });
 
-it('gives an id back as it was typed or sent', () => {
+it('round-trips an id, as typed or as sent', () => {
   fc.assert(
     fc.property(fc.bigInt(0n, U128_MAX), (id) => {
       expect(numberOf(bytesOf(parseNumber(idText(id))))).toBe(id);

@@ -4,14 +4,16 @@ const BYTE_UNITS = ['byte', 'kilobyte', 'megabyte', 'gigabyte', 'terabyte'];
 const CLOCK = { hour: '2-digit', minute: '2-digit', second: '2-digit' } as const;
 const DAY = { year: 'numeric', month: '2-digit', day: '2-digit' } as const;
 
-/** Writes numbers, money and times as the reader's language does. */
+/** Formats numbers, money and times for the user's locale. */
 export class Format {
   readonly #languages: readonly string[];
-  /** Making a format takes far longer than using it. */
+  /**
+   * Number formats, cached by their options, because creating one takes far longer than using it.
+   */
   readonly #numbers = new Map<string, Intl.NumberFormat>();
   readonly #times: Record<'day' | 'clock' | 'moment', Intl.DateTimeFormat>;
 
-  /** Times are those of the browser's own zone unless another is given. */
+  /** `timeZone` defaults to the browser's. */
   constructor(languages: readonly string[], timeZone?: string) {
     this.#languages = languages;
     const of = (options: Intl.DateTimeFormatOptions) =>
@@ -31,13 +33,16 @@ export class Format {
     return this.#number({ maximumFractionDigits: decimalsMax }).format(value);
   }
 
-  /** Rounds down, so that only all of something is 100 %. */
+  /** Formats a ratio from 0 to 1 as a percentage. It rounds down, so that only 1 shows as 100 %. */
   percent(share: number, decimalsMax = 0): string {
     const options = { maximumFractionDigits: decimalsMax, roundingMode: 'floor' } as const;
     return this.#number({ style: 'percent', ...options }).format(share);
   }
 
-  /** Intl gets the amount as a decimal text, which it writes digit for digit however long it is. */
+  /**
+   * Formats an amount in minor units with its currency. It is exact at any size, because Intl gets
+   * it as a decimal string.
+   */
   money(minor: bigint, ledger: Denominated, isSigned = false): string {
     const { scale } = ledger;
     const exact = `${minor}e-${scale}` as Intl.StringNumericLiteral;
@@ -75,7 +80,7 @@ export class Format {
     return this.#times.clock.format(ms);
   }
 
-  /** Writes a timestamp of the ledger, to the millisecond. */
+  /** Formats a ledger timestamp (ns since 1970) as a date and time, to the millisecond. */
   moment(ns: bigint): string {
     return this.#times.moment.format(Number(ns / 1_000_000n));
   }
@@ -88,13 +93,13 @@ export class Format {
   }
 }
 
-/** Writes a timestamp of the ledger as the command does: in UTC, to the nanosecond. */
+/** Formats a ledger timestamp as the command line does: in UTC, to the nanosecond. */
 export function exactTime(ns: bigint): string {
   const seconds = new Date(Number(ns / 1_000_000n)).toISOString().slice(0, 19);
   return `${seconds}.${`${ns % 1_000_000_000n}`.padStart(9, '0')}Z`;
 }
 
-/** Names units, such as "units 1, 3 and 4", and only counts them if they are many. */
+/** Formats a list of units, such as "units 1, 3 and 4". More than 8 are only counted. */
 export function unitsText(ids: readonly number[]): string {
   if (ids.length === 0) return 'no unit';
   if (ids.length === 1) return `unit ${ids[0]}`;

@@ -1,8 +1,9 @@
 const TIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d)(?:(:\d\d)(?:\.(\d{1,9}))?)?(Z?)$/;
 
 /**
- * Reads a time of the browser's zone, or of UTC if it ends in Z, as a timestamp of the ledger. A
- * time counts to the last nanosecond of its second, or of its last decimal. Throws RangeError.
+ * Parses a time in the browser's time zone, or in UTC if it ends in Z, into a ledger timestamp (ns
+ * since 1970). It returns the last nanosecond of the given second, or of the last decimal given.
+ * Throws RangeError.
  */
 export function parseTime(text: string): bigint {
   const [, minute, second = ':00', decimals = '', zone] = TIME.exec(text) ?? [];
@@ -13,19 +14,22 @@ export function parseTime(text: string): bigint {
   }
   const time = new Date(`${minute}${second}${zone}`);
   const ms = time.getTime();
-  // Date takes 31 February, or an hour that summer time skips, for a later time.
+  // Date silently moves 31 February, or an hour that daylight saving skips, to a later time.
   const [day, hour] =
     zone === 'Z' ? [time.getUTCDate(), time.getUTCHours()] : [time.getDate(), time.getHours()];
   if (day !== Number(minute.slice(8, 10)) || hour !== Number(minute.slice(11, 13))) {
     throw new RangeError(`There is no such time as “${text}”.`);
   }
   const ns = BigInt(ms) * 1_000_000n + BigInt(decimals.padEnd(9, '9'));
-  // The API takes the timestamp 0 for now.
+  // 0 is excluded, because the API reads it as "now".
   if (ns > 0n && ns < 2n ** 63n) return ns;
   throw new RangeError(`“${text}” is not a time between 1970 and 2262.`);
 }
 
-/** Gives the first nanosecond of a day of the browser's zone, such as 2026-01-31. Throws RangeError. */
+/**
+ * Returns the first nanosecond of a day such as 2026-01-31, plus `daysLater`, in the browser's time
+ * zone. Throws RangeError.
+ */
 export function parseDayStart(text: string, daysLater = 0): bigint {
   const noon = /^\d{4}-\d\d-\d\d$/.test(text) ? new Date(`${text}T12:00`) : null;
   if (

@@ -1,7 +1,7 @@
 import type { Outage } from '../cluster/outage.ts';
 import { html, type Markup } from '../parts/html.ts';
 
-/** Stands above every view while units cannot commit. */
+/** The banner above every view while some units cannot commit. */
 export function outageBanner({ headline, causes }: Outage): Markup {
   return html`<div class="banner bad" role="alert">
     <p class="headline">${headline}</p>
@@ -15,7 +15,7 @@ const FIRST_COMMANDS = [
   'evenkeel transfer 1 2 12.50 --ledger EUR',
 ];
 
-/** Stands above every view until the first account is created. */
+/** The banner above every view until the first account is created. */
 export function emptyBanner(): Markup {
   return html`<div class="banner" role="status">
     <p class="headline">This bank has no accounts yet.</p>

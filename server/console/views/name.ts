@@ -8,14 +8,20 @@ interface Props {
   readonly sight: Sight;
   readonly isProxied: boolean;
   readonly hasToken: boolean;
-  /** Begins anew with this token, or with none if it is empty. */
+  /** Restarts the session with this bearer token, or without one if it is empty. */
   readonly giveToken: (token: string) => void;
 }
 
-/** A JWT has nothing but these characters, and a browser sends no header with some of the others. */
+/**
+ * Matches the characters that a bearer token may contain. A browser refuses to send a header with
+ * some of the others.
+ */
 const TOKEN = /^[\w.~+/=-]+$/;
 
-/** Shows who the servers take the viewer for, and asks for a name. */
+/**
+ * Shows the viewer's name and roles as the servers see them, and offers to authenticate by token or
+ * client certificate.
+ */
 export function NameView({ sight, isProxied, hasToken, giveToken }: Props): Markup {
   const { viewer, picture, wantsName } = sight;
   const [isMalformed, setMalformed] = useState(false);

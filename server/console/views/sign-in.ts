@@ -2,15 +2,21 @@ import { useRef } from 'preact/hooks';
 import type { Sight } from '../cluster/watch.ts';
 import { html, type Markup } from '../parts/html.ts';
 
-/** While the viewer signs out, calls fail as if the sign-in had run out. */
+/**
+ * Whether the viewer has clicked "Sign out". Calls then fail as if the sign-in had expired, which
+ * must not start a new one.
+ */
 let isLeaving = false;
 
-/** oauth2-proxy comes back to the same view. */
+/** Returns the URL that starts a sign-in at oauth2-proxy, and then returns to the current view. */
 function signInUrl(): string {
   return `/oauth2/start?rd=${encodeURIComponent(`/${location.hash}`)}`;
 }
 
-/** Begins a new sign-in when one has ended. One that never worked would only lead round in a circle. */
+/**
+ * Redirects to the proxy's sign-in when the session has expired. It does so only if the session
+ * once worked, to avoid a redirect loop.
+ */
 export function useNewSignIn({ viewer, wantsName }: Sight, isProxied: boolean): void {
   const hasWorked = useRef(false);
   hasWorked.current ||= viewer !== null;

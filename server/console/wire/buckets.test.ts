@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BUCKETS, bucketOf, quantileMs } from './buckets.ts';
 
-it('gives a quantile that is at most a tenth above the true one', () => {
+it('returns a quantile that is at most 10 % above the true one', () => {
   const times = fc.array(fc.double({ min: 0.125, max: 30_000, noNaN: true }), { minLength: 1 });
   fc.assert(
     fc.property(times, fc.constantFrom(0.5, 0.99), (all, share) => {
@@ -16,7 +16,7 @@ it('gives a quantile that is at most a tenth above the true one', () => {
   );
 });
 
-it('has a bucket for any time, and no quantile of none', () => {
+it('has a bucket for any latency, and no quantile for an empty histogram', () => {
   expect([bucketOf(0), bucketOf(1e9)]).toEqual([0, BUCKETS - 1]);
   expect(quantileMs([0, 0], 0.5)).toBeNull();
 });

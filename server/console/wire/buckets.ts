@@ -1,4 +1,7 @@
-/** Each bucket ends 9 % above the one before it. The last one takes all beyond half a minute. */
+/**
+ * Resolution of the latency histogram: each bucket ends 9 % above the previous one. The last takes
+ * everything beyond about 30 s.
+ */
 const BUCKETS_PER_DOUBLING = 8;
 const FIRST_END_MS = 0.125;
 export const BUCKETS = 145;
@@ -8,7 +11,10 @@ export function bucketOf(ms: number): number {
   return Math.min(bucket, BUCKETS - 1);
 }
 
-/** Gives the end of the bucket by which `share` of all counted times are reached, or null of none. */
+/**
+ * Returns a quantile (0 to 1) of a latency histogram, as the upper bound of its bucket in ms.
+ * Returns null if the histogram is empty.
+ */
 export function quantileMs(counts: readonly number[], share: number): number | null {
   const wanted = share * counts.reduce((sum, count) => sum + count, 0);
   let reached = 0;

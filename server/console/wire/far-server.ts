@@ -1,20 +1,33 @@
-// The console and 'evenkeel status' say the same of the far server, in these words.
+// Describes whether the far server, in another city, could take over after the loss of the leading
+// city (disaster promotion). The console and 'evenkeel status' share this wording.
 
-/** What one server says of promotions. Older releases say nothing. */
+/**
+ * What one server reports about disaster promotion, in which a server in another city founds a new
+ * cluster. Older releases don't report it.
+ */
 export interface PromotionFigures {
   readonly farServerIds: readonly number[];
   readonly state: string;
-  /** This is negative if it is not known. */
+  /**
+   * Roughly how many ms of acknowledged writes would be lost if this server were promoted now.
+   * Negative if unknown.
+   */
   readonly lossMs: number;
   readonly formers: readonly { readonly clusterId: string }[];
 }
 
 export interface FarServer {
   readonly isPromotable: boolean;
-  /** `promotable`, `none`, `silent`, `unknown`, or the server's own reason. */
+  /**
+   * Whether the far server can take over: `promotable`, `none` (there is no such server), `silent`,
+   * `unknown`, or the reason that it reports, such as `catching_up`.
+   */
   readonly state: string;
   readonly serverId: number | null;
-  /** About so many ms of acknowledged writes would be lost by a promotion now. */
+  /**
+   * Roughly how many ms of acknowledged writes a disaster promotion would lose now. Null if unknown
+   * or not promotable.
+   */
   readonly lossMs: number | null;
   readonly text: string;
 }
@@ -30,7 +43,10 @@ const REASONS: Readonly<Record<string, string>> = {
   not_all_units: 'it does not hold all units yet',
 };
 
-/** Takes the views of the servers that answer, and describes the far server that is best prepared. */
+/**
+ * Describes the server outside the leading city that is best prepared for a disaster promotion.
+ * `views` are from the servers that answer.
+ */
 export function farServerOf(views: readonly View[]): FarServer {
   const none = { isPromotable: false, serverId: null, lossMs: null };
   if (views.every(({ promotion }) => promotion === undefined)) {

@@ -1,33 +1,36 @@
-// A server tells its console this as JSON. A page also asks servers of other releases, so fields
-// are only ever added.
+// The metrics that a server sends to the console page, as JSON. A page also polls servers of other
+// releases, so fields may only be added.
 
 import type { PromotionFigures } from './far-server.ts';
 
-/** The answer to `Console/GetFigures`. */
+/** The response of `Console/GetFigures`, which the console page polls. */
 export interface FiguresAnswer {
   readonly viewer: Viewer;
   readonly figures: Figures;
 }
 
-/** Whoever has asked, as the server knows them. */
+/** The console's user, as the server has authenticated them. */
 export interface Viewer {
   readonly name: string;
-  /** All roles are here until rights are in force. */
+  /** The viewer's roles. It lists all roles until access control is turned on. */
   readonly roles: readonly string[];
-  /** The viewer reads in these ledgers and codes. Ledger 0, and no codes, stand for all. */
+  /**
+   * The ledgers and ranges of account codes that the viewer may read. Ledger 0 means all ledgers,
+   * and empty `codes` all codes.
+   */
   readonly reads: readonly {
     readonly ledger: number;
     readonly codes: readonly { readonly first: number; readonly last: number }[];
   }[];
 }
 
-/** One server's view of the cluster and of itself. Counters begin with its process. */
+/** One server's metrics and its view of the cluster. Counters start at 0 with its process. */
 export interface Figures {
   readonly clusterId: string;
   readonly serverId: number;
   readonly version: string;
   readonly startedMs: number;
-  /** The figures were taken when the process had run for this long. */
+  /** How long the process had been running when the metrics were taken. */
   readonly uptimeMs: number;
   readonly rightsInForce: boolean;
   readonly zones: readonly ZoneFigures[];
@@ -37,18 +40,20 @@ export interface Figures {
   readonly registryLeader: number;
   readonly cpuMs: number;
   readonly roomBytes: number;
-  /** Requests that the server has taken in and not answered. */
+  /** Number of requests that the server has accepted and not yet answered. */
   readonly openRequests: number;
-  /** Counts the answered writes by how long they took, in the buckets of `bucketOf`. */
+  /** Latency histogram of the writes answered so far: a count for each bucket of `bucketOf`. */
   readonly writeTimes: readonly number[];
   readonly certificate: { readonly endsMs: number; readonly endsSoon: boolean } | null;
   readonly hasAuditLog: boolean;
   readonly troubles: readonly string[];
   readonly unitCount: number;
   readonly replicas: readonly ReplicaFigures[];
-  /** The servers that vote in each unit, from unit 1 on. Older releases do not tell. */
+  /** The ids of each unit's voting servers, at index `unit - 1`. Older releases omit it. */
   readonly voters?: readonly (readonly number[])[] | undefined;
-  /** The time of the newest sample in the server's history. Older releases keep none. */
+  /**
+   * Time of the newest sample in the server's history. Older releases keep no history, and omit it.
+   */
   readonly historyMs?: number;
   readonly promotion?: PromotionFigures | undefined;
 }
@@ -64,37 +69,42 @@ export interface MemberFigures {
   readonly id: number;
   readonly zone: string;
   readonly address: string;
-  /** The host:port of its console is null if it has none, or has not told yet. */
+  /** The host:port of the server's console. Null if it has none, or has not announced it yet. */
   readonly consoleAddress: string | null;
-  /** The answering server has heard this one within the last second. */
+  /** Whether the reporting server has heard from this member within the last second. */
   readonly isHeard: boolean;
 }
 
 export interface ReplicaFigures {
   readonly unit: number;
-  /** The server that leads the unit, or 0 if this replica knows none. */
+  /** The id of the server that leads the unit, or 0 if this replica knows none. */
   readonly leader: number;
   readonly term: number;
   readonly commit: number;
   readonly applied: number;
   readonly books: number;
-  /** The newest epoch that the unit has sealed. */
+  /** The newest epoch (balance snapshot) that the unit has sealed. */
   readonly epoch: number;
-  /** The server has applied so many transfers as the unit's leader. */
+  /** Number of transfers that the server has applied as the unit's leader. */
   readonly transfers: number;
   readonly crossings: number;
   readonly oldestCrossingMs: number;
-  /** Transfers that the books have and the audit log lacks. */
+  /** Number of transfers that are in the unit's SQLite books, but not yet in its audit log. */
   readonly auditBehind: number;
-  /** The audit log has had records without a checkpoint for this long. */
+  /** How long the audit log has had records that no signed checkpoint covers. */
   readonly unsignedMs: number;
-  // Older releases tell none of the following.
-  /** The replica has applied so many transfers, as leader or follower. */
+  // Older releases omit the following fields.
+  /** Number of transfers that the replica has applied, as leader or follower. */
   readonly transfersApplied?: number;
-  /** As `standstill` of a unit in GetTopology, and absent if that is empty. */
+  /**
+   * Why the server has paused this unit: `disk full` or `audit log behind`. Absent if it has not.
+   */
   readonly standstill?: string | undefined;
   readonly hasAccounts?: boolean;
 }
 
-/** The answer to `Console/GetCheckpoints` has the signed note of each log that the server keeps. */
+/**
+ * The response of `Console/GetCheckpoints`: the signed checkpoint (`note`) of each audit log that
+ * the server keeps.
+ */
 export type CheckpointsAnswer = readonly { readonly log: number; readonly note: string }[];

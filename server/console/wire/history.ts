@@ -1,47 +1,68 @@
-// A server tells its console this as JSON. As in figures.ts, fields are only ever added.
+// The history that a server sends to the console page, as JSON. A page also polls servers of other
+// releases, so fields may only be added.
 import type { Figures, ReplicaFigures } from './figures.ts';
 
-/** A server keeps its load at these two resolutions. */
+/** The fine resolution of a server's load history: 1-second steps for 5 minutes. */
 export const RECENT = { stepMs: 1_000, keptMs: 300_000 } as const;
+/** The coarse resolution of a server's load history: 10-second steps for an hour. */
 export const HOUR = { stepMs: 10_000, keptMs: 3_600_000 } as const;
 
 /**
- * The answer to `Console/GetHistory`, whose request is the `untilMs` of the previous answer in
- * decimal, or empty. All times are of the server's wall clock.
+ * The response of `Console/GetHistory`. The request is the previous response's `untilMs` in
+ * decimal, or 0 or empty for the whole history. All times are by the server's wall clock.
  */
 export interface HistoryAnswer {
-  /** This tells one process of a server from the next, as in the figures. */
+  /**
+   * When the server's process started. It distinguishes one process from the next after a restart.
+   */
   readonly startedMs: number;
-  /** The server took its newest sample at this time. */
+  /** Time of the server's newest sample. */
   readonly untilMs: number;
-  /** False if this answer is the whole history, and replaces what the page has. */
+  /**
+   * True if this response extends the previous one. False if it is the whole history, and replaces
+   * what the page has.
+   */
   readonly continues: boolean;
-  /** A step replaces an earlier one of the same time. */
+  /**
+   * The server's load in 1-second steps. A step replaces one received earlier with the same `atMs`.
+   */
   readonly recent: readonly Step[];
   readonly hour: readonly Step[];
   readonly changes: readonly Change[];
 }
 
-/** What one server counted in the step that begins at `atMs`. */
+/** The load that one server counted in the interval that begins at `atMs`. */
 export interface Step {
   readonly atMs: number;
-  /** The counts cover so many milliseconds. */
+  /** The duration that the counts cover, in ms. */
   readonly ms: number;
-  /** Transfers that the server applied as a leader. */
+  /** Number of transfers that the server applied as a leader. */
   readonly led: number;
-  /** Transfers that it applied in any role. Null unless it followed or led every unit throughout. */
+  /**
+   * Number of transfers that the server applied as leader or follower. Null unless it replicated
+   * every unit throughout the interval.
+   */
   readonly applied: number | null;
-  /** Counts its answered writes by the bucket of their latency. Empty buckets are left out. */
+  /**
+   * Latency histogram of the writes that the server answered: a count for each bucket that is not
+   * empty.
+   */
   readonly writeTimes: Readonly<Record<number, number>>;
 }
 
-/** The server saw the cluster like this from `atMs` on. While it was stalled, `view` is null. */
+/**
+ * A change in one server's view of the cluster, valid from `atMs` on. `view` is null while the
+ * server was stalled.
+ */
 export interface Change {
   readonly atMs: number;
   readonly view: View | null;
 }
 
-/** The part of the figures that changes only when something happens. */
+/**
+ * The part of a server's metrics that changes only on an event: zones, members, leaders, voters and
+ * paused replicas.
+ */
 export interface View extends Pick<Figures, 'zones' | 'members' | 'registryLeader' | 'voters'> {
   readonly replicas: readonly Pick<ReplicaFigures, 'unit' | 'leader' | 'term' | 'standstill'>[];
 }
