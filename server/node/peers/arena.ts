@@ -3,11 +3,10 @@ import { ARENA_CHUNK_BYTES, ARENA_SHARED_BYTES_MAX } from './limits.ts';
 const ALIGNMENT = 8;
 
 /**
- * Copies payloads out of a receive buffer, so that a payload that is kept doesn't keep the whole
- * frame.
- *
- * Each copy starts at a multiple of 8 bytes of its ArrayBuffer, and can be viewed as Uint32Array.
- * Small copies share chunks, for an ArrayBuffer for each would cost more than the copy.
+ * An arena allocator that copies payloads out of a receive buffer, so that a retained payload
+ * doesn't pin the whole frame. Each copy is 8-byte aligned, so it can be viewed as a Uint32Array.
+ * Small copies share chunks, because allocating an ArrayBuffer for each would cost more than the
+ * copying.
  */
 export class Arena {
   #chunk = Buffer.alloc(0);

@@ -28,14 +28,14 @@ const ENDS: [string, (socket: Socket, events: CarrierEvents) => void][] = [
   ['answering', (socket, events) => answerBare(socket).listen(events)],
 ];
 
-describe.each(ENDS)('the %s end of a bare lane', (_, open) => {
+describe.each(ENDS)('the %s end of the bare transport', (_, open) => {
   function opened(): LaneEnd[] {
     const ends: LaneEnd[] = [];
     open(own, { onData: () => {}, onEnd: (end) => ends.push(end) });
     return ends;
   }
 
-  test('beats, and stays with a peer that has nothing to say but its own beats', async () => {
+  test('sends keepalives, and stays connected to a peer that sends only keepalives', async () => {
     const ends = opened();
     for (let beat = 0; beat < 3 * SILENT_BEATS_MAX; beat += 1) {
       vi.advanceTimersByTime(BEAT_MS);
@@ -47,7 +47,7 @@ describe.each(ENDS)('the %s end of a bare lane', (_, open) => {
     expect(ends).toEqual([]);
   });
 
-  test('hangs up on a peer that says nothing, and beats no more', async () => {
+  test('hangs up on a silent peer, and stops its keepalives', async () => {
     const ends = opened();
     vi.advanceTimersByTime(SILENT_BEATS_MAX * BEAT_MS);
     expect(own.destroyed).toBe(false);

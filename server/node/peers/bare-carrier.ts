@@ -1,5 +1,6 @@
-// A bare lane has the messages of Peers.Lane directly on TLS. node:http2 would send each frame only
-// after the event loop has read all sockets once more, and it doubles the work of a small frame.
+// The "bare" transport of a peer stream: the messages of Peers.Lane directly on TLS, without
+// HTTP/2. node:http2 would send each frame only after the event loop has read all sockets once
+// more, and it doubles the cost of a small frame.
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { status } from '@grpc/grpc-js';
@@ -9,7 +10,9 @@ import { encodeLaneEnd } from './handshake.ts';
 import { BEAT_MS, SILENT_BEATS_MAX } from './limits.ts';
 
 const BARE_PROTOCOL = 'evenkeel-lane/1';
-/** Both ends name these in the handshake of TLS, and prefer the first. */
+/**
+ * The ALPN protocols that both ends of a peer stream offer in the TLS handshake, preferred first.
+ */
 export const LANE_PROTOCOLS = [BARE_PROTOCOL, 'h2'] as const;
 const BEAT = prefixed(new Uint8Array(0));
 
@@ -39,10 +42,13 @@ export function answerBare(socket: Socket): AnsweringCarrier {
   };
 }
 
-/** Each end sends empty messages, and leaves the other if that sends nothing at all. */
+/**
+ * Forwards a socket's events, and runs the keepalive: it sends an empty message every
+ * KEEPALIVE_BEAT_MS, and closes the connection if the other end sends nothing at all.
+ */
 function watch(socket: Socket, { onData, onEnd }: CarrierEvents): void {
   const lost = (details: string) => onEnd({ code: status.UNAVAILABLE, details });
-  // Beats are counted and not the time, because this process may itself have stood still.
+  // Count intervals instead of elapsed time, because this process itself may have been paused.
   let silentBeats = 0;
   const timer = setInterval(() => {
     silentBeats += 1;

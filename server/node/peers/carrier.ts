@@ -1,24 +1,33 @@
 import type { LaneEnd } from './grpc-wire.ts';
 
-// A carrier moves the bytes of one lane, and knows nothing of hellos and frames. Two servers with TLS
-// agree on the bare one (bare-carrier.ts). Plaintext takes gRPC (grpc-carrier.ts).
+// A transport moves the bytes of one peer stream, and knows nothing of handshakes and frames. Two
+// servers with TLS negotiate the bare transport (bare-carrier.ts). Without TLS they use gRPC
+// (grpc-carrier.ts).
 
 export interface CarrierEvents {
-  /** The bytes are messages with their prefixes, cut anywhere. */
+  /** Called with received bytes: length-prefixed messages, split at arbitrary points. */
   readonly onData: (chunk: Buffer) => void;
-  /** This may be called more than once, and also after the own end. */
+  /**
+   * Called when the stream has ended. It may be called more than once, and also after this side has
+   * closed it.
+   */
   readonly onEnd: (end: LaneEnd) => void;
 }
 
+/** The sending end of a peer stream's connection. */
 export interface CallingCarrier {
-  /** `onWritten` is called when the kernel has taken the bytes. */
+  /** Sends bytes. `onWritten` is called once the kernel has accepted them. */
   write(bytes: Uint8Array, onWritten: () => void): void;
   close(): void;
 }
 
+/** The receiving end of a peer stream's connection. */
 export interface AnsweringCarrier {
   listen(events: CarrierEvents): void;
-  /** Sends the answer to the hello, which has its prefix. Only now may the caller send much. */
+  /**
+   * Accepts the handshake by sending the welcome, which must already have its length prefix. Only
+   * then may the sender send much data.
+   */
   welcome(reply: Uint8Array): void;
   end(end: LaneEnd): void;
 }

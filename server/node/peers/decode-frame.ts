@@ -29,23 +29,23 @@ import { MESSAGE_BYTES_MAX } from './limits.ts';
 
 const EMPTY = new Uint8Array(0);
 
-/** A peer has sent something that is no frame, which ends its stream. */
+/** A peer has sent a malformed frame. The receiver ends that stream. */
 export class FrameError extends Error {
   override readonly name = 'FrameError';
 }
 
-/** The numbers of a message by field. Field 0 stays unused. */
+/** The numeric fields of a protobuf message, indexed by field number. Index 0 is unused. */
 type Fields = number[];
 
 /**
- * Reads the frames of one stream. Payloads are copies that can be viewed as Uint32Array, and
- * nothing refers to the receive buffer.
+ * Decodes the frames of one peer stream into messages. Payloads are aligned copies that can be
+ * viewed as Uint32Array, so nothing refers to the receive buffer afterwards.
  */
 export class FrameDecoder {
   readonly #from: ServerId;
   readonly #to: ServerId;
   readonly #arena = new Arena();
-  /** The field of bytes of the message being read. It stays empty if there is none. */
+  /** The `bytes` field of the message just read by `#fields`, or empty if it has none. */
   #bytes: Uint8Array = EMPTY;
 
   constructor(from: ServerId, to: ServerId) {
@@ -53,7 +53,7 @@ export class FrameDecoder {
     this.#to = to;
   }
 
-  /** Gives all messages of a frame in order, or throws `FrameError` and gives none. */
+  /** Returns all messages of a frame, in order. Throws `FrameError` if any of them is malformed. */
   decode(frame: Uint8Array): PeerMessage[] {
     const reader = protobuf.Reader.create(frame);
     const messages: PeerMessage[] = [];
@@ -82,7 +82,7 @@ export class FrameDecoder {
       } else throw unknownField('PeerMessage', tag);
     }
     if (reader.pos !== end) throw new FrameError('a field passes the end of its message');
-    // The unit and the term may follow the body, so the body is read last.
+    // The unit and the term may follow the body on the wire, so the body is decoded last.
     reader.pos = start;
     const message = this.#body(reader, body, unit, term);
     reader.pos = end;
@@ -230,8 +230,9 @@ export class FrameDecoder {
   }
 
   /**
-   * Reads up to `end`: numbers in the fields 1 to `numbers`, bytes in `bytesField` if that is not
-   * 0, an append's entries, and an envelope's lists.
+   * Reads a protobuf message up to offset `end`, and returns its varint fields 1 to `numbers`.
+   * Field `bytesField` (0 for none) goes into `#bytes`, an append's log entries into `entries`, and
+   * a heartbeat envelope's two packed lists into `lists`.
    */
   #fields(
     reader: Reader,
@@ -286,7 +287,10 @@ function frameOf(reader: Reader): Uint8Array {
   return reader.buf as Uint8Array;
 }
 
-/** Reads a length, and gives the end of the part, which may not be after `limit`. */
+/**
+ * Reads a length prefix, and returns the offset at which that field ends. Throws `FrameError` if it
+ * is beyond `limit`.
+ */
 function endOf(reader: Reader, limit: number): number {
   const length = uint(reader);
   const end = reader.pos + length;
@@ -295,8 +299,8 @@ function endOf(reader: Reader, limit: number): number {
 }
 
 /**
- * Reads an unsigned varint up to 2^53-1 as a plain number. Reader.uint64() would make an object of
- * each.
+ * Reads an unsigned varint of up to 53 bits as a number. `Reader.uint64()` would allocate an object
+ * for each.
  */
 function uint(reader: Reader): number {
   const buffer = frameOf(reader);

@@ -36,7 +36,7 @@ test('may be armed again when it has fired, and for what is due already', () => 
   expect(firedMs).toEqual([10, 21]);
 });
 
-test('closed, never fires', () => {
+test('never fires once closed', () => {
   const { timer, firedMs } = start();
   timer.arm(10);
   timer.close();

@@ -1,10 +1,9 @@
 /**
- * One timer for the earliest of many times. It never fires early.
- *
- * Node's timers count whole milliseconds: an idle process wakes about 1.1 ms after a delay of 0.5
- * ms began, and within 0.2 ms of one of 8 ms. A busy process releases what is due at the end of
- * each turn, which mostly comes sooner. A more exact wait would burn the core that the servers of
- * one machine share.
+ * A single timer for the earliest of many deadlines.
+ * Node's timers count whole milliseconds: an idle process wakes after about 1.1 ms for a delay of
+ * 0.5 ms, and within 0.2 ms of a delay of 8 ms. A busy process sends what is due at the end of each
+ * event-loop iteration, which is usually sooner. A more exact wait would burn a core that the
+ * servers of one machine share.
  */
 export class DueTimer {
   readonly #nowMs: () => number;
@@ -17,7 +16,10 @@ export class DueTimer {
     this.#onDue = onDue;
   }
 
-  /** `onDue` is called at `dueMs` or earlier. Times that were given before still count. */
+  /**
+   * Makes sure that `onDue` is called when `dueMs` is reached, or sooner if an earlier deadline is
+   * set. Only the earliest deadline is kept, so `onDue` must set the next one.
+   */
   arm(dueMs: number): void {
     if (dueMs >= this.#armedForMs) return;
     if (this.#timer !== null) clearTimeout(this.#timer);

@@ -1,7 +1,7 @@
-// These are the numbers of fields in proto/evenkeel/v1/peer.proto.
+// Field numbers and wire types of proto/evenkeel/v1/peer.proto.
 import type { RaftMessage } from '../../core/peers/messages.ts';
 
-/** The field number that each body has in PeerMessage. */
+/** The protobuf field number of each message type within `PeerMessage`. */
 export const Body = {
   request: 3,
   preVote: 4,
@@ -25,7 +25,10 @@ export const Body = {
   number
 >;
 
-/** A body's first fields are numbers. This list gives their count by the body's field number. */
+/**
+ * How many leading fields of each message type are varints, indexed by the type's field number in
+ * `PeerMessage`.
+ */
 export const NUMBERS: readonly number[] = [
   0, 0, 0, 3, 2, 1, 3, 1, 3, 4, 7, 0, 0, 1, 2, 5, 2, 2, 2, 5,
 ];
@@ -40,7 +43,10 @@ export const REQUEST_BODY = 4;
 export const REPLY_BODY = 6;
 export const SNAPSHOT_BODY = 6;
 export const SNAPSHOT_MEMBERSHIP = 3;
-/** Some bodies have one field of bytes, with this number. */
+/**
+ * The number of the single `bytes` field of the message types that have one, by the type's field
+ * number in `PeerMessage`.
+ */
 export const BYTES_FIELDS: Readonly<Record<number, number>> = {
   [Body.request]: REQUEST_BODY,
   [Body.reply]: REPLY_BODY,

@@ -122,7 +122,7 @@ const LaneFrame = protobuf
   .root.resolveAll()
   .lookupType('evenkeel.v1.LaneFrame');
 
-/** Gives a message as protobufjs reads it with peer.proto. */
+/** Returns a message as protobufjs reads it with peer.proto. */
 function asProto(message: PeerMessage): object {
   if (message.type === 'envelope') {
     const { type, ...body } = message;
@@ -166,7 +166,7 @@ describe('every message', () => {
     [{ isMemoryFull: false }, 1],
     [{ isMemoryFull: true }, 2],
     [{ isMemoryFull: true, isReserveSpent: true }, 3],
-  ])('tells that memory is full: %j', (told, memory) => {
+  ])('reports that memory is full: %j', (told, memory) => {
     const frame = encodeFrame([{ ...ENVELOPE, ...told }]);
     expect(decode(frame)).toEqual([{ ...ENVELOPE, ...told }]);
     expect(LaneFrame.decode(frame)).toMatchObject({ messages: [{ envelope: { memory } }] });
@@ -226,7 +226,7 @@ describe('a frame', () => {
     expect(encodeFrame([worst]).length).toBeLessThanOrEqual(sizeBound(worst));
   });
 
-  test('gives payloads that are aligned and do not refer to the receive buffer', () => {
+  test('yields payloads that are aligned and do not refer to the receive buffer', () => {
     const payloads = [1, 5, 4, 40_000, 3, 8, 1 << 20].map((n, i) => new Uint8Array(n).fill(i + 1));
     for (const shift of [0, 1, 2, 3]) {
       const encoded = encodeFrame([append(payloads), { ...REQUEST, body: payloads[1]! }]);
@@ -246,7 +246,7 @@ describe('a frame', () => {
     }
   });
 
-  test('read piece by piece never lets one small payload keep more than a chunk alive', () => {
+  test('never lets one small payload pin more than a chunk', () => {
     const decoder = new FrameDecoder(from, to);
     for (let n = 0; n < 20; n += 1) {
       const [message] = decoder.decode(encodeFrame([append([new Uint8Array(30_000)])]));
@@ -283,7 +283,7 @@ describe('bad bytes', () => {
     reject(0x12, 13, 0x10, ...nines.with(-1, 0xff), 0xff, 1, 0x62, 0);
   });
 
-  test('cut or flipped anywhere give messages or a FrameError, never anything else', () => {
+  test('truncated or flipped anywhere yield messages or a FrameError, never anything else', () => {
     const whole = encodeFrame(peerMessages);
     fc.assert(
       fc.property(fc.nat(whole.length - 1), fc.nat(255), fc.boolean(), (at, byte, cut) => {

@@ -1,6 +1,6 @@
-// A lane is the gRPC call Peers.Lane of proto/evenkeel/v1/peer.proto. Both ends speak it directly
-// over node:http2, because they need their sockets to check names, and each entry of the log passes
-// here.
+// The gRPC transport of a peer stream: the call Peers.Lane of proto/evenkeel/v1/peer.proto. Both
+// ends use node:http2 directly, because they need their sockets to check certificate names, and
+// because every log entry passes through here.
 import {
   connect,
   type Http2Session,
@@ -22,7 +22,10 @@ import { CALLS_PER_CONNECTION_MAX, KEEPALIVE_MS, WINDOW_BYTES } from './limits.t
 
 export const LANE_PATH = '/evenkeel.v1.Peers/Lane';
 const CONTENT_TYPE = { 'content-type': 'application/grpc+proto' } as const;
-/** The limits of a lane bound its memory. Node's own 10 MB would end a lane that is busy. */
+/**
+ * Raises the HTTP/2 session's memory limit to 64 MB, because Node's default of 10 MB would end a
+ * busy peer stream. The stream's own limits bound its memory.
+ */
 const SESSION_OPTIONS = { maxSessionMemory: 64 } as const;
 
 export function callByGrpc(socket: Socket, address: string, events: CarrierEvents): CallingCarrier {
@@ -59,13 +62,16 @@ export function callByGrpc(socket: Socket, address: string, events: CarrierEvent
     },
     close() {
       session.destroy();
-      // A session alone waits for ever for a peer that does not read.
+      // Destroying only the session would wait forever for a peer that doesn't read.
       socket.destroy();
     },
   };
 }
 
-/** Gives `onCall` each call of a lane that comes on this connection. */
+/**
+ * Serves gRPC on an accepted connection, and passes each peer stream opened on it to `onCall`.
+ * Other methods get UNIMPLEMENTED.
+ */
 export function answerByGrpc(socket: Socket, onCall: (carrier: AnsweringCarrier) => void): void {
   const session = performServerHandshake(socket, {
     ...SESSION_OPTIONS,
@@ -121,7 +127,7 @@ function trailersOf({ code, details, isOtherDisk }: LaneEnd): OutgoingHttpHeader
   };
 }
 
-/** Gives null for headers that don't end the call. */
+/** Returns the final gRPC status in these headers or trailers, or null if they have none. */
 export function laneEndOf(headers: IncomingHttpHeaders): LaneEnd | null {
   if (headers['grpc-status'] === undefined) return null;
   return {
@@ -131,7 +137,10 @@ export function laneEndOf(headers: IncomingHttpHeaders): LaneEnd | null {
   };
 }
 
-/** Pings until the session ends, and calls `onSilent` if a ping has no answer by the next. */
+/**
+ * Sends HTTP/2 pings until the session ends. Calls `onSilent` if a ping is still unanswered when
+ * the next is due.
+ */
 function keepAlive(session: Http2Session, onSilent: () => void): void {
   let isAnswered = true;
   const timer = setInterval(() => {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { compressed, MessageReader, prefixed } from './grpc-wire.ts';
 
-it('gives the messages that were sent, wherever the chunks end', () => {
+it('yields the messages that were sent, wherever the chunks end', () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 40 }));
   const sizes = fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 });
   fc.assert(
@@ -34,7 +34,7 @@ function readCompressed(bytes: Uint8Array): string | Uint8Array[] {
   return reader.push(Buffer.from(bytes), (message) => read.push(Uint8Array.from(message))) ?? read;
 }
 
-it('gives a compressed message as it was, which was never made longer', () => {
+it('restores a compressed message, which is never longer than the original', () => {
   fc.assert(
     fc.property(fc.uint8Array(), fc.nat(100), (start, zeros) => {
       const message = Uint8Array.of(...start, ...new Uint8Array(zeros));

@@ -1,24 +1,32 @@
-// The messages of a lane are framed as gRPC frames them, whichever carrier they take.
+// Message framing of peer streams. Both transports use gRPC's length prefix.
 import { compressSync } from 'lz4-napi';
 import { decompress } from '../../system/files/lz4.ts';
 import { HELLO_BYTES_MAX } from './limits.ts';
 
-/** A message follows one byte that tells of compression, and four of its length. */
+/** Size of the prefix of each message: a 1-byte compression flag and a 4-byte length. */
 export const PREFIX_BYTES = 5;
 /**
- * After the welcome that byte may be 1, for an lz4 block behind its plain length. The protocol
- * version implies this, so no `grpc-encoding` header is sent.
+ * Value of the prefix's flag byte for a compressed message: the uncompressed length, then an LZ4
+ * block. It is allowed only after the handshake. The protocol version implies it, so no
+ * `grpc-encoding` header is sent.
  */
 const COMPRESSED = 1;
 
-/** A lane has ended with this status of gRPC. */
+/** The gRPC status with which a peer stream ended. */
 export interface LaneEnd {
   readonly code: number;
   readonly details: string;
+  /**
+   * True if the receiver refused the sender for having lost data that it had acknowledged. The
+   * sender must exit.
+   */
   readonly isOtherDisk?: boolean | undefined;
 }
 
-/** Fills in the prefix of a message that has left room for it. */
+/**
+ * Writes the length prefix into the first PREFIX_BYTES of `bytes`, which must be reserved for it.
+ * Returns `bytes`.
+ */
 export function fillPrefix(bytes: Uint8Array): Uint8Array {
   bytes[0] = 0;
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(1, bytes.length - PREFIX_BYTES);
@@ -29,7 +37,10 @@ export function prefixed(message: Uint8Array): Uint8Array {
   return fillPrefix(Buffer.concat([Buffer.alloc(PREFIX_BYTES), message]));
 }
 
-/** Compresses a message that has its prefix, unless that would not make it shorter. */
+/**
+ * Compresses a length-prefixed message with LZ4. Returns it unchanged if that wouldn't make it
+ * shorter.
+ */
 export function compressed(plain: Uint8Array): Uint8Array {
   const message = Buffer.from(plain.buffer, plain.byteOffset, plain.length).subarray(PREFIX_BYTES);
   const block = compressSync(message);
@@ -39,11 +50,20 @@ export function compressed(plain: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** Cuts a stream into messages. Only one that comes in several chunks is copied, and only once. */
+/**
+ * Splits a byte stream into length-prefixed messages. Only a message that spans several chunks is
+ * copied, and only once.
+ */
 export class MessageReader {
-  /** A longer message ends the reading. The limit is raised once the sender is known. */
+  /**
+   * Maximum size of a message. A longer one is an error. It is raised once the sender has passed
+   * the handshake.
+   */
   bytesMax = HELLO_BYTES_MAX;
-  /** The sender may compress. `bytesMax` then bounds a message in both its forms. */
+  /**
+   * Whether compressed messages are accepted. `bytesMax` then limits both the compressed and the
+   * uncompressed size.
+   */
   takesCompressed = false;
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
   #prefixBytes = 0;
@@ -51,8 +71,9 @@ export class MessageReader {
   #partsBytes = 0;
 
   /**
-   * Gives null, or why the stream can't be read on. `take` must not keep a message, because the next
-   * one is written over it.
+   * Consumes a chunk, and calls `take` for each message that it completes. Returns null, or the
+   * reason why the stream is invalid. `take` must not retain the message, because its buffer is
+   * reused.
    */
   push(chunk: Buffer, take: (message: Buffer) => void): string | null {
     for (let at = 0; at < chunk.length; ) {

@@ -22,7 +22,7 @@ describe('two servers speak', () => {
   });
 });
 
-describe('a server ends itself where a peer knows it with another disk', () => {
+describe('a server exits if a peer knows it with another disk', () => {
   const saying = (details: string, trailers: Record<string, string> = {}) =>
     laneEndOf({ 'grpc-status': '9', 'grpc-message': encodeURI(details), ...trailers })!;
 
@@ -48,12 +48,12 @@ describe('a hello', () => {
     founders: [1, 2],
   };
 
-  it('tells which versions its sender speaks', () => {
+  it('carries the versions that its sender supports', () => {
     expect(decodeHello(encodeHello(hello))).toEqual(hello);
   });
 });
 
-describe('the end of a bare lane', () => {
+describe('the final status of the bare transport', () => {
   const end = { code: 9, details: 'größer', isOtherDisk: true };
 
   it('is read as it was written', () => {

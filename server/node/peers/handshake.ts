@@ -7,72 +7,87 @@ import { DETAILS_CHARS_MAX } from '../../system/net/plain-statuses.ts';
 import { shortLine } from '../../system/text/plain-text.ts';
 import type { LaneEnd } from './grpc-wire.ts';
 
-/** A stream begins with this frame. */
+/** The first frame of a peer stream, in which the connecting server identifies itself. */
 export interface Hello {
   readonly clusterId: string;
   readonly serverId: ServerId;
   readonly zone: string;
-  /** The sender speaks these versions. */
+  /** The range of protocol versions that the sender supports. */
   readonly protocol: VersionRange;
   readonly epoch: number;
   readonly lane: Lane;
-  /** The id of the sender's data folder, in 32 hex digits. */
+  /** The id of the sender's data folder, in 32 hex digits. A different id reveals a wiped disk. */
   readonly disk: string;
-  /** The sender's log is durable up to here. */
+  /** The position up to which the sender's write-ahead log is durable. 0 promises nothing. */
   readonly logEnd: number;
   /**
-   * The servers that the sender began with, in ascending order. A server that was added later has
-   * none.
+   * The ids of the servers that founded the cluster, as the sender knows them, in ascending order.
+   * Empty if the sender joined later.
    */
   readonly founders: readonly ServerId[];
-  /** The caller is no peer, and only brings the notice of a promotion. */
+  /**
+   * Set if the sender is not a peer, but only delivers the signed notice that a disaster promotion
+   * has superseded the receiver's cluster.
+   */
   readonly notice?: string;
-  /** The highest cluster version that the sender supports. Releases up to 0.3.0 leave this out. */
+  /** The highest cluster version that the sender supports. Releases up to 0.3.0 omit it. */
   readonly ruleVersion?: number;
 }
 
-/** The receiver answers a hello with this. */
+/** The receiver's response that accepts a peer stream's handshake (hello). */
 export interface Welcome {
   readonly serverId: ServerId;
   readonly epoch: number;
-  /** The highest version that both speak. The caller's messages on this lane must have it. */
+  /**
+   * The highest protocol version that both servers support. The sender must use it on this stream.
+   */
   readonly protocolVersion: number;
 }
 
+/** What this server checks a peer's handshake (hello) against. */
 export interface HelloRules {
   readonly self: ServerId;
   readonly clusterId: string;
   readonly protocol: VersionRange;
-  /** The servers that this server began with, in ascending order. */
+  /**
+   * The ids of the servers that founded the cluster, in ascending order. Empty if this server
+   * joined later.
+   */
   readonly founders: readonly ServerId[];
-  /** Gives a server that is known here. */
+  /** Returns a known peer's id and zone, or undefined for an unknown id. */
   peerOf(id: ServerId): Place | undefined;
-  /** Gives the reason why a known peer with this disk, or this log, is refused. */
+  /**
+   * Returns a refusal if the peer comes with another disk or a shorter log than before, or its disk
+   * can't be recorded. Null means accepted.
+   */
   diskRefusal(hello: Hello): HelloRefusal | null;
 }
 
 export interface HelloRefusal {
   readonly text: string;
   /**
-   * The caller was known with another disk, or with more on it. It must end, whatever else it would
-   * do.
+   * Set if the connecting server was known with another disk or a longer log. It has lost data, and
+   * must exit.
    */
   readonly isOtherDisk?: true;
 }
 
-/** Servers of 0.1.0 understand by these first words of the text that they must end. */
+/**
+ * The first words of a refusal for lost data. Servers of release 0.1.0 recognize by them that they
+ * must exit.
+ */
 const OTHER_DISK = 'other disk';
 
 export function otherDisk(text: string): HelloRefusal {
   return { text: `${OTHER_DISK}: ${text}`, isOtherDisk: true };
 }
 
-/** Tells whether a peer refuses this server for its disk. */
+/** Whether a stream ended because the peer knows this server with another disk or a longer log. */
 export function saysOtherDisk({ isOtherDisk, details }: LaneEnd): boolean {
   return isOtherDisk === true || details.startsWith(OTHER_DISK);
 }
 
-/** Gives the highest version that both know, or null. */
+/** Returns the highest protocol version in both ranges, or null if they don't overlap. */
 export function commonVersion(a: VersionRange, b: VersionRange): number | null {
   const highest = Math.min(a.max, b.max);
   return highest >= Math.max(a.min, b.min) ? highest : null;
@@ -86,14 +101,17 @@ function rangeText({ min, max }: VersionRange): string {
   return min === max ? `${min}` : `${min} to ${max}`;
 }
 
-/** Gives null if the hello is welcome. */
+/** Validates a peer's handshake. Returns why it is refused, or null if it is accepted. */
 export function refusalOf(hello: Hello, rules: HelloRules): HelloRefusal | null {
   const text = placeRefusal(hello, rules);
-  // The disk of a new peer is remembered, so everything else is checked before.
+  // The disk is checked last, because that check records the disk of a new peer.
   return text === null ? rules.diskRefusal(hello) : { text };
 }
 
-/** Gives null if the caller belongs to this cluster, and to the place in it that it names. */
+/**
+ * Checks the handshake's cluster id, protocol versions, server id, founders and zone. Returns why
+ * it is refused, or null.
+ */
 function placeRefusal(hello: Hello, rules: HelloRules): string | null {
   if (hello.clusterId !== rules.clusterId) {
     return `other cluster: this is ${rules.clusterId}, the caller belongs to ${hello.clusterId}`;
@@ -113,9 +131,9 @@ function placeRefusal(hello: Hello, rules: HelloRules): string | null {
 }
 
 /**
- * Servers that began with different voters would count different quorums, and could elect two
- * leaders of one unit. The founders never change, whichever servers come and go. A server that was
- * added later has none.
+ * Returns a refusal if two servers disagree on the cluster's founding voters, or else null. They
+ * would count different quorums, and could elect two leaders of one unit. The founders never
+ * change, and a server that joined later has none to compare.
  */
 function foundersRefusal(hello: Hello, { self, founders }: HelloRules): string | null {
   if (hello.founders.length === 0 || founders.length === 0) return null;
@@ -147,8 +165,8 @@ export function encodeHello(hello: Hello): Uint8Array {
 }
 
 /**
- * Unknown fields are skipped here, unlike in other frames, so that a server of another version can
- * still be told its number.
+ * Decodes a peer's handshake. Unlike in other frames, unknown fields are skipped, so that a server
+ * of another protocol version can be told which versions this one supports.
  */
 export function decodeHello(frame: Uint8Array): Hello {
   const hello = {
@@ -216,7 +234,10 @@ export function encodeLaneEnd({ code, details, isOtherDisk }: LaneEnd): Uint8Arr
   return writer.ldelim().finish();
 }
 
-/** Gives null for a reply that is no status. */
+/**
+ * Decodes the final status that the bare TLS transport sends in place of gRPC trailers. Returns
+ * null if the frame is anything else.
+ */
 export function decodeLaneEnd(frame: Uint8Array): LaneEnd | null {
   const end = { code: 0, details: '', isOtherDisk: false };
   const read = (field: number, reader: Reader) => {
@@ -233,7 +254,10 @@ export function decodeLaneEnd(frame: Uint8Array): LaneEnd | null {
   return end;
 }
 
-/** Reads the one message of a frame, by default in field 1. `read` takes one field, with its tag. */
+/**
+ * Reads a frame that consists of one embedded message with this `tag` (by default field 1). Calls
+ * `read` with the tag of each of its fields. Throws for any other frame.
+ */
 function readOnly(frame: Uint8Array, read: (tag: number, reader: Reader) => void, tag = 10): void {
   const reader = protobuf.Reader.create(frame);
   if (reader.pos >= reader.len || reader.uint32() !== tag) throw new Error('no handshake');

@@ -3,19 +3,28 @@ import type { AnsweringCarrier } from './carrier.ts';
 import { type LaneEnd, MessageReader, prefixed } from './grpc-wire.ts';
 import { GRPC_MESSAGE_BYTES_MAX } from './limits.ts';
 
-/** A call knows this of its connection. */
+/** The remote end of a connection to the peer port. */
 export interface Caller {
   readonly address: string;
-  /** Gives null if the caller may speak for the server with that name, or else the reason. */
+  /**
+   * Returns why the remote end may not act as the server with this certificate name, or null if it
+   * may.
+   */
   refusalAs(certName: string): string | null;
-  /** The connection carries a lane until the result is called. */
+  /**
+   * Exempts the connection from the timeout for unidentified connections, until the returned
+   * function is called.
+   */
   keep(): () => void;
 }
 
-/** The receiving end of a lane, for the life of one stream. */
+/** The receiving end of a peer stream, from its handshake until it ends. */
 export class IncomingCall {
   readonly caller: Caller;
-  /** Takes each message until the call ends, and must not keep it. */
+  /**
+   * Called for each message until the call ends. It must not retain the message, whose buffer is
+   * reused.
+   */
   onMessage: (message: Uint8Array) => void = () => {};
   readonly #carrier: AnsweringCarrier;
   readonly #reader = new MessageReader();
@@ -41,7 +50,10 @@ export class IncomingCall {
     return this.#isOver;
   }
 
-  /** Answers the hello. Only now may the caller send much. */
+  /**
+   * Accepts the handshake by sending `reply`, and from then on allows large and compressed
+   * messages.
+   */
   welcome(reply: Uint8Array): void {
     if (this.#isOver) return;
     this.#release = this.caller.keep();

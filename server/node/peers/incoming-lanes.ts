@@ -24,13 +24,16 @@ export interface IncomingLanesOptions extends HelloRules {
   readonly log: LogLine;
   readonly versions: PeerVersions;
   peerOf(id: ServerId): (Place & { readonly certName: string }) | undefined;
-  /** An error from this function ends the process. */
+  /** Called for each valid message from a peer. An exception from it ends the process. */
   receive(from: ServerId, message: PeerMessage): void;
-  /** The process of this peer has shown that it lives. */
+  /** Called when a peer's handshake is accepted, which shows that its process is alive. */
   onHello(from: ServerId): void;
-  /** The peer has turned out to run a release that is refused. */
+  /** Called when a peer's handshake is refused because its release is too old. */
   onTooOld(from: ServerId): void;
-  /** Gives the answer to a hello that a promotion concerns, which is no fault to be logged. */
+  /**
+   * Handles handshakes that concern a disaster promotion. It returns the text with which to end
+   * such a stream, without logging a refusal, or null for an ordinary handshake.
+   */
   readonly fence?: { answer(hello: Hello): string | null };
 }
 
@@ -40,13 +43,14 @@ interface Greeted {
 }
 
 /**
- * Takes what peers send to this server. Of the calls of a peer and lane only the newest one that has
- * sent a message counts. A hello alone ends no call of the same process: a peer that still dials the
- * server which had this address before says hello too, and hangs up at the welcome.
+ * Accepts peers' streams: it validates each handshake, and then decodes and delivers the messages.
+ * For each peer and traffic class, a new call replaces the older ones of the same process only once
+ * it sends a message. That is because a peer that still dials the previous server at this address
+ * also completes a handshake, and then hangs up.
  */
 export class IncomingLanes {
   readonly #options: IncomingLanesOptions;
-  /** Each peer and lane has its calls here, the oldest first. */
+  /** The accepted calls by "<server id>/<traffic class>", oldest first. */
   readonly #calls = new Map<string, Greeted[]>();
   #logged = { second: 0, refusals: 0 };
 
@@ -109,10 +113,14 @@ export class IncomingLanes {
     this.#options.onHello(hello.serverId);
   }
 
-  /** This check comes first: other refusals tell of the cluster, and a hello's disk is remembered. */
+  /**
+   * Returns a refusal unless the connection is authenticated as the server that the handshake
+   * names. It must precede the other checks, whose refusals reveal details of the cluster, and
+   * which record the peer's disk.
+   */
   #nameRefusal(hello: Hello, caller: Caller): HelloRefusal | null {
     const peer = this.#options.peerOf(hello.serverId);
-    // No certificate bears the empty name.
+    // For an unknown server, check the empty name, which no certificate has.
     const why = caller.refusalAs(peer?.certName ?? '');
     if (why === null) return null;
     if (peer === undefined) return { text: unknownServer(hello) };
@@ -150,7 +158,11 @@ export class IncomingLanes {
     }
   }
 
-  /** A refused server takes its line for cut, and sends its requests through one that still hears it. */
+  /**
+   * Whether a message is a relayed request from a server whose release is too old. Such a server
+   * takes its refused link for a network fault, and routes requests through a peer that still
+   * accepts it.
+   */
   #isFromRefused(relay: PeerMessage): boolean {
     if (relay.type !== 'relay' || relay.message.type !== 'request') return false;
     const origin = { serverId: relay.from, epoch: relay.message.epoch };

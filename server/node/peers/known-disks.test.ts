@@ -32,7 +32,7 @@ describe('the disks of peers', () => {
     expect(new KnownDisks(folder, () => {}).refusalOf(2, '')?.text).toContain('no disk');
   });
 
-  it('a peer that cannot be noted is refused for now', () => {
+  it('a peer whose disk cannot be recorded is refused for now', () => {
     const disks = new KnownDisks(join(folder, 'gone'), () => {});
     expect(disks.refusalOf(2, OLD)?.text).toContain("the disk of server 2 can't be recorded");
     mkdirSync(join(folder, 'gone'));

@@ -11,39 +11,42 @@ const FILE = 'peer-disks.json';
 
 const DISK = z.string().regex(/^[0-9a-f]{32}$/);
 
-/** The configuration of a founder need not name the servers that were added later. */
+/**
+ * Whether the server in this data folder has ever accepted a peer. The configuration can't tell,
+ * because a founder's need not list the servers that joined later.
+ */
 export function hasMetPeers(folder: string): boolean {
   return existsSync(join(folder, FILE));
 }
 
 /**
- * Remembers in the data folder which disk each peer had when this server first met it.
- *
- * A peer whose disk was wiped has forgotten its votes and what it has acknowledged. A quorum that
- * counts it could lose committed entries, so it is never heard again under its old id (C142).
+ * Records in the data folder which disk each peer had at first contact.
+ * A peer whose disk was wiped has forgotten its votes and acknowledged entries. A quorum that
+ * counts it could lose committed entries, so it is refused for good under its old id (C142 in
+ * `consensus/scenarios.md`).
  */
 export class KnownDisks {
   readonly #folder: string;
   readonly #disks: Map<string, string>;
 
   /**
-   * Throws `data_folder_foreign` if the file can't be read, for nobody could then tell a wiped peer
-   * from another.
+   * Loads the recorded disks. Throws `data_folder_foreign` if the file is unreadable, because a
+   * wiped peer could then go unnoticed.
    */
   constructor(folder: string, log: LogLine) {
     this.#folder = folder;
     this.#disks = readPeerNotes(join(folder, FILE), DISK, log);
     try {
-      // The file of an earlier release has no checksum.
+      // Rewrite the file, because an earlier release wrote it without a checksum.
       if (this.#disks.size > 0) this.#write(Object.fromEntries(this.#disks));
     } catch {
-      // A server must start on a full disk too.
+      // A server must be able to start on a full disk.
     }
   }
 
   /**
-   * Gives null if the peer has its known disk. The disk of a new peer is durably noted before this
-   * returns.
+   * Returns a refusal if the peer has another disk than recorded, or else null. A new peer's disk
+   * is durably recorded first, and the peer is refused if that fails.
    */
   refusalOf(peer: ServerId, disk: string): HelloRefusal | null {
     const known = this.#disks.get(`${peer}`);
@@ -56,8 +59,8 @@ export class KnownDisks {
     try {
       this.#write({ ...Object.fromEntries(this.#disks), [`${peer}`]: disk });
     } catch (error) {
-      // The disk may be full. The peer asks again, and this server goes on with the peers that it
-      // knows.
+      // The local disk may be full. The peer will retry, and this server continues with the peers
+      // that it knows.
       const { message } = error as Error;
       return { text: `the disk of server ${peer} can't be recorded: ${message}` };
     }

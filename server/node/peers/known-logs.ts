@@ -8,11 +8,11 @@ import { readPeerNotes, withChecksum } from './peer-notes.ts';
 const FILE = 'peer-logs.json';
 
 /**
- * Notes in the data folder how far each peer's log has gone.
- *
- * A running server knows that by itself, so these notes are for the time after all servers were
- * down. A peer that comes back with a shorter log was partly wiped, or restored from an older copy,
- * and has forgotten votes and entries (C142). The notes are some seconds behind, and never ahead.
+ * Records in the data folder how far each peer's write-ahead log has reached.
+ * A peer that returns with a shorter log was partly wiped or restored from an older copy, and has
+ * forgotten votes and entries (C142 in `consensus/scenarios.md`). A running server detects that
+ * from memory, so this file covers the case in which all servers were down. It lags by some
+ * seconds, and is never ahead.
  */
 export class KnownLogs {
   readonly #folder: string;
@@ -20,15 +20,15 @@ export class KnownLogs {
   #written = '';
   #writing = Promise.resolve();
 
-  /** Throws `data_folder_foreign` if the file can't be read. */
+  /** Loads the recorded log positions. Throws `data_folder_foreign` if the file is unreadable. */
   constructor(folder: string, log: LogLine) {
     this.#folder = folder;
     this.#ends = readPeerNotes(join(folder, FILE), z.int().min(0), log);
   }
 
   /**
-   * Tells whether the log has become shorter. Peers send `logEnd` when they connect. It is 0 if a
-   * peer knows itself that something is lost, and may then start lower.
+   * Whether `logEnd`, from a peer's handshake, is below the position recorded for it. A peer that
+   * knows it has lost entries sends 0, which clears the record.
    */
   hasOlder(peer: ServerId, logEnd: number): boolean {
     if (logEnd === 0) this.#ends.delete(`${peer}`);
@@ -36,8 +36,8 @@ export class KnownLogs {
   }
 
   /**
-   * Notes what peers have told since. The sync takes long, so the file is written in the
-   * background. After a failure the next call writes it again.
+   * Records the log positions that peers have reported, and writes the file in the background,
+   * because the sync is slow. A failed write is retried by the next call.
    */
   note(peers: readonly { readonly server: ServerId; readonly logEnd: number }[]): Promise<void> {
     for (const { server, logEnd } of peers) this.#ends.set(`${server}`, logEnd);

@@ -26,7 +26,7 @@ const nothing = () => {};
 let close = nothing;
 afterEach(() => close());
 
-/** A real lane to a peer, under a clock that the test moves. */
+/** A real stream to a peer, with a clock that the test controls. */
 async function laneTo() {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const peer = { serverId: 2, epoch: 1, protocolVersion: 6 };
@@ -63,7 +63,7 @@ async function laneTo() {
   };
   lane.start();
   await until(() => lane.isOpen);
-  /** Checks that the messages arrive in order, and gives how many of them went plain. */
+  /** Checks that the messages arrive in order, and returns how many were sent uncompressed. */
   const plainOf = async (
     messages: PeerMessage[],
     { queuedMs = 0, writeMs = 0, workMs = 0 } = {},
@@ -81,12 +81,12 @@ async function laneTo() {
   return { lane, plainOf };
 }
 
-it('compresses nothing but copies of books on a line that keeps up', async () => {
+it('compresses only snapshots on a link that keeps up', async () => {
   const { plainOf } = await laneTo();
   expect(await plainOf([REQUEST, COPY, COPY, REQUEST, REQUEST])).toBe(3);
 });
 
-it('compresses for a while after the line was slow to take a write', async () => {
+it('compresses for a while after a slow write', async () => {
   const { plainOf } = await laneTo();
   expect(await plainOf([REQUEST], { writeMs: 99 })).toBe(1);
   expect(await plainOf([REQUEST], { writeMs: 100 })).toBe(1);
@@ -94,14 +94,14 @@ it('compresses for a while after the line was slow to take a write', async () =>
   expect(await plainOf([REQUEST])).toBe(1);
 });
 
-it('does not take its own work during a write for a slow line', async () => {
+it('does not mistake its own work during a write for a slow link', async () => {
   const { plainOf } = await laneTo();
   expect(await plainOf([REQUEST], { writeMs: 500, workMs: 401 })).toBe(1);
   expect(await plainOf([REQUEST], { writeMs: 500, workMs: 400 })).toBe(1);
   expect(await plainOf([REQUEST])).toBe(0);
 });
 
-it('brings more over an emulated narrow line than it could carry plain', async () => {
+it('sends more over an emulated narrow link than it could carry uncompressed', async () => {
   const { lane, plainOf } = await laneTo();
   lane.setLink({ ...PLAIN_LINK, bandwidthBytesPerSecond: BODY_BYTES }, false);
   expect(await plainOf([REQUEST, REQUEST, REQUEST, REQUEST], { queuedMs: 2_000 })).toBe(1);

@@ -1,26 +1,40 @@
 import { SnapshotTable } from '../../core/books/snapshot.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
 
-/** Shorter messages save too little for a call of lz4 and a frame of their own. */
+/**
+ * Minimum size of a message to compress. Shorter ones save too little to justify an LZ4 call and a
+ * frame of their own.
+ */
 const COMPRESSED_BYTES_MIN = 1 << 10;
-/** A line is the bottleneck if bytes wait this long for it. */
+/**
+ * Queueing delay from which the network link counts as the bottleneck, which turns compression on.
+ */
 const BACKED_UP_MS = 100;
-/** Compression empties the queue that called for it, so it goes on for this long afterwards. */
+/**
+ * How long compression stays on after the link was last backed up. Without this hysteresis, it
+ * would drain the queue and so turn itself off.
+ */
 const HOLD_MS = 30_000;
 
 /**
- * Decides which messages of a lane are worth compressing. lz4 takes as much CPU as it saves in TLS
- * and the kernel, or more, so it pays only where the line is short of room.
+ * Decides which messages of a peer stream to compress. LZ4 costs at least as much CPU as it saves
+ * in TLS and the kernel, so it pays only if bandwidth is short, or for a snapshot's rows.
  */
 export class LaneCompression {
   #untilMs = Number.NEGATIVE_INFINITY;
 
-  /** The lane tells how long bytes had to wait for the line, or will have to. */
+  /**
+   * Reports how long bytes waited, or will wait, for the network link. A long wait turns
+   * compression on.
+   */
   waited(waitMs: number, nowMs: number): void {
     if (waitMs >= BACKED_UP_MS) this.#untilMs = nowMs + HOLD_MS;
   }
 
-  /** Whole rows of a snapshot shrink to a fraction, but its stored blocks are packed already. */
+  /**
+   * Whether to compress this message. A snapshot's table rows shrink to a fraction, so they qualify
+   * even on a fast link, unlike its already packed blocks.
+   */
   pays(message: PeerMessage, bytes: number, nowMs: number): boolean {
     const isRows = message.type === 'copy' && message.table < SnapshotTable.transferBlocks;
     return bytes >= COMPRESSED_BYTES_MIN && (isRows || nowMs < this.#untilMs);

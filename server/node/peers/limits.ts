@@ -1,86 +1,110 @@
 /**
- * A message may have this many encoded bytes. An entry holds at most 1 MiB, and an append about as
- * much. A larger message is a defect of the sender and could never arrive, so it is refused there.
+ * Maximum encoded size of a message between servers. An entry holds at most 1 MiB, and an append
+ * about as much. A larger message is a bug and could never arrive, so the sender throws.
  */
 export const MESSAGE_BYTES_MAX = 4 << 20;
 
 /**
- * A frame may have this many encoded bytes. It is closed before the message that would pass this
- * limit.
+ * Maximum encoded size of a frame, which is a batch of messages to one peer. A message that doesn't
+ * fit starts the next frame.
  */
 export const FRAME_BYTES_MAX = 4 << 20;
-/** gRPC must let a full frame pass, with its framing. */
+/**
+ * Maximum size of a message that a peer stream accepts after the handshake: a full frame plus
+ * framing overhead.
+ */
 export const GRPC_MESSAGE_BYTES_MAX = FRAME_BYTES_MAX + (64 << 10);
-/** A caller that has not been welcomed may send a message of this size. */
+/** Maximum size of a message that a peer stream accepts before its handshake has succeeded. */
 export const HELLO_BYTES_MAX = 16 << 10;
 
-/** The peers' port keeps this many connections that carry no lane, each for this long. */
+/**
+ * Maximum connections to the peer port that carry no accepted stream. One more closes the oldest.
+ */
 export const STRANGERS_MAX = 256;
+/** How long a connection to the peer port may stay open without an accepted stream. */
 export const STRANGER_MS_MAX = 5_000;
-/** A server makes one call on each connection. */
+/** Maximum concurrent HTTP/2 streams on one connection to the peer port. A server needs only 1. */
 export const CALLS_PER_CONNECTION_MAX = 4;
-/** Anybody who reaches the port can be refused, so the log takes only this many a second. */
+/**
+ * Maximum refused handshakes logged per second, because anybody who reaches the peer port can cause
+ * them.
+ */
 export const REFUSALS_LOGGED_MAX = 16;
 
 /**
- * Control messages that wait for one peer may take this much. They are small, and each heartbeat
- * repeats them.
+ * Capacity of one peer's queue of control messages, such as heartbeats and votes. Beyond it the
+ * oldest are dropped. They are small, and are repeated regularly.
  */
 export const CONTROL_QUEUE_BYTES_MAX = 1 << 20;
 
 /**
- * Bulk messages that wait for one peer may take this much. The oldest are then dropped and counted.
+ * Default capacity of one peer's queue of bulk messages, such as log entries and requests. Beyond
+ * it the oldest are dropped and counted.
  */
 export const BULK_QUEUE_BYTES_MAX = 32 << 20;
 
 /**
- * No frame is written while this many bytes of a lane wait for the kernel to take them. A
- * slow peer therefore costs its queue, this much and one frame, and never more.
+ * Backpressure limit: a peer stream writes no frame while this many bytes are waiting for the
+ * kernel. So a slow peer costs at most its queue, this amount and one frame.
  */
 export const UNWRITTEN_BYTES_MAX = 4 << 20;
 
 /**
- * A receiver grants a stream and a connection this HTTP/2 flow-control window. With the default of
- * 64 KiB an append of 1 MiB takes sixteen turns of both event loops.
+ * The HTTP/2 flow-control window that a receiver grants a peer stream and its connection. With the
+ * default of 64 KiB, a 1 MiB append would take 16 iterations of both event loops.
  */
 export const WINDOW_BYTES = 8 << 20;
 
 /**
- * Messages that wait longer for a connection are dropped. By then they have been repeated, or are
- * out of date.
+ * How long a queued message may wait for a connection before it is dropped. By then it has been
+ * resent, or is out of date.
  */
 export const HELD_UNCONNECTED_MS = 500;
 
 /**
- * The pause before the next attempt to connect doubles from the first value to the second. Half of
- * it is random.
+ * Initial delay of the exponential backoff between attempts to connect to a peer. Half of each
+ * delay is random.
  */
 export const BACKOFF_MS_MIN = 10;
+/** Maximum delay between attempts to connect to a peer. */
 export const BACKOFF_MS_MAX = 500;
 
 /**
- * A connection attempt, or a welcome, that takes longer counts as silence. It does not prove that
- * the peer is dead.
+ * Timeout of a TCP connection attempt to a peer. Its expiry does not prove that the peer is dead.
  */
 export const CONNECT_MS_MAX = 1_000;
+/** Timeout for a peer's response to the handshake. */
 export const WELCOME_MS_MAX = 2_000;
 
 /**
- * HTTP/2 pings are sent this often, and each must be answered before the next.
- * Otherwise the connection is opened again. TCP repeats lost packets minutes apart after a long
- * silence, so a healed link would stay unused for long.
+ * Interval of HTTP/2 pings on a peer stream. If one is unanswered when the next is due, the
+ * connection is reopened. TCP alone retransmits minutes apart after a long silence, so a healed
+ * link would stay unused.
  */
 export const KEEPALIVE_MS = 5_000;
-/** On a bare lane each end sends something this often, and bears so many turns of silence. */
+/** Interval of the keepalive messages that each end sends on the bare TLS transport. */
 export const BEAT_MS = 2_500;
+/**
+ * Keepalive intervals without incoming data that the bare TLS transport tolerates. It closes the
+ * connection at the next.
+ */
 export const SILENT_BEATS_MAX = 2;
-/** A link that is emulated as silent is checked this often, to open a connection once it is not. */
+/**
+ * How often a peer stream checks whether an emulated network partition has healed, so that it can
+ * connect.
+ */
 export const SILENT_POLL_MS = 50;
 
-/** Payloads up to this size are copied into shared chunks. Larger ones get a buffer each. */
+/**
+ * Maximum size of a received payload that is copied into a shared chunk. Larger ones get a buffer
+ * each.
+ */
 export const ARENA_SHARED_BYTES_MAX = 32 << 10;
-/** A shared chunk has this size, so one payload that is kept holds at most this much memory. */
+/**
+ * Size of a chunk that small received payloads share. So one retained small payload pins at most
+ * this much memory.
+ */
 export const ARENA_CHUNK_BYTES = 64 << 10;
 
-/** A peer may have this many streams open on one lane. One more ends the oldest. */
+/** Maximum open incoming calls per peer and traffic class. One more ends the oldest. */
 export const LANE_CALLS_MAX = 4;

@@ -8,7 +8,7 @@ const link = (changes: Partial<Link>): Link => ({ ...PLAIN_LINK, ...changes });
 const queue = (bytesMax = ALL, random = () => 0) => new LinkQueue<string>({ bytesMax, random });
 
 describe('a delayed link', () => {
-  test('gives an item when its delay is over, not before', () => {
+  test('releases an item when its delay is over, not before', () => {
     const q = queue();
     const slow = link({ delayMs: 0.5 });
     q.push('a', 1, 100, slow);
@@ -18,7 +18,7 @@ describe('a delayed link', () => {
     expect(q.nextDueMs(slow)).toBeNull();
   });
 
-  test('keeps the order when jitter would turn it round', () => {
+  test('keeps the order when jitter would reverse it', () => {
     const draws = [0.9, 0.1];
     const q = queue(ALL, () => draws.shift()!);
     const shaky = link({ delayMs: 1, jitterMs: 10 });
@@ -28,7 +28,7 @@ describe('a delayed link', () => {
     expect(q.take(10, shaky, ALL)).toEqual(['a', 'b']);
   });
 
-  test('made shorter lets go of what waits by the new delay, in order', () => {
+  test('applies a shortened delay to queued items, in order', () => {
     const q = queue();
     q.push('a', 1, 0, link({ delayMs: 1_000 }));
     q.push('b', 1, 900, link({ delayMs: 1_000 }));
@@ -113,7 +113,7 @@ describe('the bounds', () => {
     expect([q.dropped, q.bytes, q.size]).toEqual([2, 0, 0]);
   });
 
-  test('of a frame cut what is taken, but a larger item goes alone', () => {
+  test('of a frame limit what is taken, but a larger item goes alone', () => {
     const q = queue();
     for (const [item, bytes] of [
       ['a', 4],

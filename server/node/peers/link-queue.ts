@@ -4,43 +4,47 @@ interface Waiting<T> {
   readonly item: T;
   readonly bytes: number;
   readonly pushedMs: number;
-  /** The item may not leave before this time, nor before the items ahead of it. */
+  /** The earliest time at which the item may be sent. It also waits for the items ahead of it. */
   readonly dueMs: number;
 }
 
 const PACKET_BYTES = 1_400;
 
 /**
- * A lost packet is noticed after two round trips. If its repeat is lost as well, the next one comes
- * after this time, which then doubles.
+ * Emulated TCP retransmission timeout. A lost packet is first resent after 2 round trips. If that
+ * is lost too, the next try follows after this time, which doubles each time.
  */
 const REPEAT_MS_MIN = 200;
 const REPEATS_MAX = 6;
 
 export interface LinkQueueOptions {
   /**
-   * Beyond this size the oldest items are dropped. An item that is larger by itself stays until the
-   * next one comes.
+   * Capacity, beyond which the oldest items are dropped. A single larger item stays until the next
+   * is pushed.
    */
   readonly bytesMax: number;
-  /** Gives numbers that are evenly spread in [0, 1). */
+  /** Returns uniformly distributed numbers in [0, 1). */
   readonly random: () => number;
 }
 
 /**
- * Holds what waits to leave for one peer on one lane: first in, first out, bounded, and held back
- * as the emulated link says. It knows no clock, so the `nowMs` of its calls must never go back.
+ * The bounded FIFO send queue of one peer stream. It also emulates the network for drills: delay,
+ * jitter, bandwidth, packet loss and partitions. It has no clock, so the `nowMs` passed to it must
+ * never decrease.
  */
 export class LinkQueue<T> {
   readonly #options: LinkQueueOptions;
   #items: Waiting<T>[] = [];
   /**
-   * The items before this position are gone. They are cut off once they are the larger part of the
-   * array.
+   * Index of the first item still queued. The consumed items before it are removed once they fill
+   * more than half of the array.
    */
   #head = 0;
   #bytes = 0;
-  /** The link has carried everything that was pushed by this time, if its bandwidth is bounded. */
+  /**
+   * The time at which an emulated link with limited bandwidth will have transmitted everything
+   * pushed so far.
+   */
   #freeMs = 0;
   #pushed = 0;
   #dropped = 0;
@@ -59,22 +63,24 @@ export class LinkQueue<T> {
     return this.#bytes;
   }
 
-  /** Counts all items, without those that a cut link took at once. */
+  /**
+   * Number of items queued so far, excluding those that an emulated partition discarded at once.
+   */
   get pushed(): number {
     return this.#pushed;
   }
 
-  /** Counts the items of which a packet was lost and sent again. */
+  /** Number of items delayed by an emulated packet loss and retransmission. */
   get repeated(): number {
     return this.#repeated;
   }
 
-  /** Counts the items that were lost to the bound or to their age. */
+  /** Number of items dropped because the queue was full or they were too old. */
   get dropped(): number {
     return this.#dropped;
   }
 
-  /** Counts the items that were lost to a cut link. */
+  /** Number of items lost to an emulated partition (a cut link). */
   get vanished(): number {
     return this.#vanished;
   }
@@ -100,7 +106,10 @@ export class LinkQueue<T> {
     }
   }
 
-  /** Gives the delay of an item whose packets were lost. */
+  /**
+   * Draws whether an item loses a packet on the emulated link, and returns the retransmission delay
+   * in ms, or 0.
+   */
   #repeatMs(bytes: number, { lossShare, delayMs }: Link): number {
     if (lossShare === 0) return 0;
     const { random } = this.#options;
@@ -115,15 +124,18 @@ export class LinkQueue<T> {
   }
 
   /**
-   * Gives the time at which the next item may leave, or null if none waits or the link holds
-   * everything back.
+   * Returns the time at which the next item may be sent. Null if the queue is empty, or the
+   * emulated link holds everything back.
    */
   nextDueMs(link: Link): number | null {
     if (this.size === 0 || link.blackHole) return null;
     return this.#items[this.#head]!.dueMs;
   }
 
-  /** Takes the items that are due, in order, up to `bytesMax`. A larger item is taken alone. */
+  /**
+   * Removes and returns the items that are due, in order, up to `bytesMax` in total. A larger item
+   * is returned alone.
+   */
   take(nowMs: number, link: Link, bytesMax: number): T[] {
     const taken: T[] = [];
     if (link.cut) {
@@ -153,7 +165,8 @@ export class LinkQueue<T> {
   }
 
   /**
-   * Applies a changed link. Items that wait take its delay if that is shorter, and stay in order.
+   * Applies new emulated link conditions. Queued items get the new delay if it is shorter, and stay
+   * in order.
    */
   relink(nowMs: number, link: Link): void {
     const latestMs = nowMs + link.delayMs + link.jitterMs;

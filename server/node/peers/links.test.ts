@@ -153,7 +153,7 @@ const hello: Hello = {
 };
 
 describe('messages', () => {
-  test('arrive whole and in order, on both lanes and both ways', async () => {
+  test('arrive intact and in order, on both streams and in both directions', async () => {
     const [one, two] = await pair();
     for (let i = 1; i <= 200; i += 1) one.links.send(2, request(i, i * 37));
     one.links.send(2, read(5));
@@ -231,7 +231,7 @@ describe('messages', () => {
     expect(refsOf(two)).toEqual([3]);
   });
 
-  test('on the control lane overtake a bulk lane that is stuck', async () => {
+  test('on the control stream overtake a bulk stream that is stuck', async () => {
     const [one, two] = await pair();
     const thin: LinkRule = { from: 1, to: 2, bandwidthBytesPerSecond: 1_000_000 };
     one.links.setLinks([thin]);
@@ -243,7 +243,7 @@ describe('messages', () => {
   });
 });
 
-describe('a peer whose hello tells no cluster version', () => {
+describe('a peer whose hello has no cluster version', () => {
   test('is refused both ways, until it comes back as a newer one', async () => {
     const ports = await freePorts(2);
     const one = await startNode(1, ports, { ruleVersion: undefined as never });
@@ -321,7 +321,7 @@ describe('a hello is refused', () => {
     expect((answer as ServiceError).details).toContain(reason);
   });
 
-  test('and whoever comes with another disk than before is told, to end itself', async () => {
+  test('and a server with another disk than before is told to exit', async () => {
     const ports = await freePorts(2);
     const told: string[] = [];
     await startNode(2, ports);
@@ -336,7 +336,7 @@ describe('a hello is refused', () => {
     expect(old).toMatchObject({ details: expect.stringMatching(/^release too old: server 1 /) });
   });
 
-  test('never if all is right', async () => {
+  test('never if it is valid', async () => {
     expect(await greet(encodeHello(hello))).toBe('welcome');
   });
 
@@ -345,20 +345,20 @@ describe('a hello is refused', () => {
     expect(await greet(encodeHello(hello), undefined, { founders: [] })).toBe('welcome');
   });
 
-  test('when it is none, and a frame of garbage ends the stream', async () => {
+  test('if the first frame is no hello, and a frame of garbage ends the stream', async () => {
     const code = status.INVALID_ARGUMENT;
     expect(await greet(encodeFrame([read(1)]))).toMatchObject({ code });
     expect(await greet(Uint8Array.of(255, 255))).toMatchObject({ code });
     expect(await greet(encodeHello(hello), Uint8Array.of(0x12, 0))).toMatchObject({ code });
   });
 
-  test('and the caller says so once, and keeps trying', async () => {
+  test('and the caller logs that once, and keeps trying', async () => {
     const ports = await freePorts(2);
     const one = await startNode(1, ports);
     const two = await startNode(2, ports, { clusterId: 'f'.repeat(32) });
     await until(() => one.logs.some((line) => line.includes('peer refused')));
     await sleep(700);
-    // Each of the two lanes logs one line.
+    // Each of the 2 streams logs one line.
     expect(one.logs.filter((line) => line.includes('peer refused')).length).toBe(2);
     expect(one.links.stats()[0]!.state).not.toBe('up');
     expect(one.links.stats()[0]!.refusal).toContain('other cluster');
@@ -368,7 +368,7 @@ describe('a hello is refused', () => {
     expect(one.links.stats()[0]!.refusal).toBe('');
   });
 
-  test('an address where another server answers is left again', async () => {
+  test('a connection to an address where another server answers is closed', async () => {
     const ports = await freePorts(3);
     await startNode(2, ports);
     // Server 1 expects server 3 at the address of server 2.
@@ -407,7 +407,7 @@ test('a message that contradicts itself ends its connection with the reason, not
   expect(refsOf(two)).toEqual([2]);
 });
 
-test('a new stream of a server and lane ends the older one, whose frames no longer count', async () => {
+test('a new stream of a server and traffic class ends the older one, whose frames no longer count', async () => {
   const ports = await freePorts(2);
   const two = await startNode(2, ports);
   const client = new Client(`127.0.0.1:${ports[1]}`, credentials.createInsecure());
@@ -436,7 +436,7 @@ test('a new stream of a server and lane ends the older one, whose frames no long
   expect(refsOf(two)).toEqual([2]);
 });
 
-describe('a server at the address of a former one', () => {
+describe('a server at the address of a removed one', () => {
   /** Server 1 knows both server 2 and its successor, server 3, at one address. */
   async function replaced(): Promise<[Node, Node, string]> {
     const [first, second] = await freePorts(2);
@@ -446,7 +446,7 @@ describe('a server at the address of a former one', () => {
     return [await startNode(1, ports), three, `127.0.0.1:${second}`];
   }
 
-  test('keeps the stream of a peer that dials the former one too', async () => {
+  test('keeps the stream of a peer that also dials the removed one', async () => {
     const [one, three] = await replaced();
     await until(() => one.events.includes('up 3'));
     await sleep(4 * BACKOFF_MS_MAX);
@@ -457,7 +457,7 @@ describe('a server at the address of a former one', () => {
     await until(() => three.received.length === 1);
   });
 
-  test('is dialled once, when the former one is retired', async () => {
+  test('is dialled only once after the removed one is retired', async () => {
     const [one, , address] = await replaced();
     const statesOfFormer = () => one.links.stats()[0]!.lanes.map(({ state }) => state);
     one.links.retire(2, ['127.0.0.1:1']);
@@ -485,7 +485,7 @@ describe('a peer', () => {
     await until(() => again.received.length === 1);
   });
 
-  test('that takes no connection but refuses none is not down', async () => {
+  test('that neither accepts nor refuses connections is not down', async () => {
     const ports = await freePorts(2);
     const sockets: Socket[] = [];
     const mute: TcpServer = createServer((socket) => void sockets.push(socket));
@@ -549,7 +549,7 @@ describe('a peer', () => {
 });
 
 describe('the emulated network', () => {
-  test('delays each way as told, never less', async () => {
+  test('delays each direction as configured, never less', async () => {
     const [one, two] = await pair();
     one.links.setLinks(
       cityLinks([
@@ -589,7 +589,7 @@ describe('the emulated network', () => {
     expect(one.events.concat(two.events).filter((event) => event.startsWith('down'))).toEqual([]);
   });
 
-  test('is connected anew by both ends after a cut one way, for what it lost must be sent again', async () => {
+  test('is reconnected by both ends after a cut in one direction, because lost messages must be resent', async () => {
     const [one, two] = await pair();
     for (const node of [one, two]) node.links.setLinks([{ from: 1, to: 2, cut: true }]);
     await sleep(50);
@@ -686,7 +686,7 @@ describe('with TLS', () => {
     );
     const { path, requestSerialize, responseDeserialize } = LANE_METHOD;
     const stream = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-    // A refusal for the wrong cluster would tell the right one.
+    // A refusal for the wrong cluster would reveal the right one.
     const place = { clusterId: 'other', serverId: 2, zone: 'hz2', protocol: { min: 1, max: 2 } };
     const more = { epoch: 1, disk: diskOf(2), logEnd: 0, founders: [] };
     stream.write(encodeHello({ ...place, ...more, lane: 'control' }));
@@ -718,7 +718,10 @@ describe('with TLS', () => {
     await until(() => two.received.length === 20);
   });
 
-  /** Calls server 2 as server 1 on a bare lane, and gives all replies up to its end. */
+  /**
+   * Calls server 2 as server 1 over the bare transport, and returns all replies until the stream
+   * ends.
+   */
   async function sayBare(port: number, ...messages: Uint8Array[]): Promise<Buffer[]> {
     const socket = connectTls({
       ...pemOf(issueServer(pki.ca, ['server-1'])),
@@ -737,7 +740,7 @@ describe('with TLS', () => {
     return replies.filter((reply) => reply.length > 0);
   }
 
-  test('a bare lane takes frames between beats, and ends at garbage with a status', async () => {
+  test('the bare transport accepts frames between keepalives, and ends with a status on garbage', async () => {
     const ports = await freePorts(2);
     const two = await startNode(2, ports, { tls: await pki.open(2) });
     const [beat, garbage] = [new Uint8Array(0), Uint8Array.of(0x12, 0)];
@@ -749,7 +752,7 @@ describe('with TLS', () => {
     expect(refsOf(two)).toEqual([1, 2]);
   });
 
-  test('a bare lane takes no frame from one who is not the server of the hello', async () => {
+  test('the bare transport accepts no frame from a caller who is not the server named in the hello', async () => {
     const ports = await freePorts(3);
     const two = await startNode(2, ports, { tls: await pki.open(2) });
     const third = encodeHello({ ...hello, serverId: 3, zone: 'sh1', disk: diskOf(3) });
@@ -760,7 +763,7 @@ describe('with TLS', () => {
     expect(two.received).toEqual([]);
   });
 
-  test('whoever comes with another disk than before is told', async () => {
+  test('a server with another disk than before is told so', async () => {
     const ports = await freePorts(2);
     const told: string[] = [];
     const diskRefusal = () => ({ text: 'it is new', isOtherDisk: true as const });
@@ -770,7 +773,7 @@ describe('with TLS', () => {
     expect(told[0]).toBe('it is new');
   });
 
-  test('a server prefers a bare lane to HTTP/2', async () => {
+  test('a server prefers the bare transport to HTTP/2', async () => {
     const ports = await freePorts(2);
     const peer = createTlsServer({
       ...pemOf(issueServer(pki.ca, ['server-2'])),
@@ -807,7 +810,7 @@ describe('with TLS', () => {
     expect(refusalAt(two)).toContain('does not accept plaintext from servers');
   });
 
-  test('strangers and garbage on the port keep no server out', async () => {
+  test('unidentified connections and garbage on the port keep no server out', async () => {
     const ports = await freePorts(2);
     await startNode(2, ports, { tls: await pki.open(2) });
     const say = (text: string) => {
@@ -825,7 +828,7 @@ describe('with TLS', () => {
     await until(() => isConnected(one));
   });
 
-  test('servers may come by way of intermediate CAs', async () => {
+  test('servers may have certificates from intermediate CAs', async () => {
     const upper = issue({ commonNames: ['upper'], hosts: [], uses: 'ca' }, pki.ca, validFor(1));
     const lower = issue({ commonNames: ['lower'], hosts: [], uses: 'ca' }, upper, validFor(1));
     const files = pki.writePair('deep', issueServer(lower, ['server-2']));
@@ -833,7 +836,7 @@ describe('with TLS', () => {
     await until(() => nodes.every(isConnected));
   });
 
-  test('lanes outlive their certificates, but not the trust in their CA', async () => {
+  test('streams outlive their certificates, but not the trust in their CA', async () => {
     const tls = await pki.open(1);
     const [one, two] = await startBoth(tls, await pki.open(2));
     await until(() => isConnected(one) && isConnected(two));

@@ -19,44 +19,61 @@ export type PeerPlace = Place & Callee;
 export interface PeerLinksOptions {
   readonly self: ServerId;
   readonly zone: string;
+  /** A random number that identifies this run of the server's process. */
   readonly epoch: number;
   readonly clusterId: string;
   readonly protocol: VersionRange;
   /** The highest cluster version that this server supports. */
   readonly ruleVersion: number;
-  /** The id of this server's data folder. */
+  /** The id of this server's data folder, by which peers detect a wiped disk. */
   readonly disk: string;
-  /** The servers that this server began with, in ascending order. */
+  /**
+   * The ids of the servers that founded the cluster, in ascending order. Empty if this server
+   * joined later.
+   */
   readonly founders: readonly ServerId[];
-  /** Gives the reason why a known peer with this disk, or this log, is refused. */
+  /**
+   * Returns a refusal if the peer comes with another disk or a shorter log than before, or its disk
+   * can't be recorded. Null means accepted.
+   */
   diskRefusal(hello: Hello): HelloRefusal | null;
-  /** Gives the position up to which this server's log is durable. */
+  /** Returns the position up to which this server's write-ahead log is durable. */
   logEnd(): number;
-  /** These are all servers but this one. */
+  /** All servers of the cluster except this one. */
   readonly peers: readonly PeerPlace[];
-  /** A server without TLS has null here. */
+  /** This server's TLS credentials, or null if it runs without TLS. */
   readonly tls: ServerTls | null;
-  /** The rules of the emulated network. There is none without them. */
+  /**
+   * Rules for emulating delays and faults of the network, in drills. By default nothing is
+   * emulated.
+   */
   readonly links?: readonly LinkRule[];
-  /** Bulk messages that wait for one peer may take this much. */
+  /** Capacity of each peer's queue of bulk messages. The default is BULK_QUEUE_BYTES_MAX. */
   readonly bulkQueueBytesMax?: number;
   /**
-   * Takes the messages of each lane in their order. An error from this function ends the process.
+   * Called for each message from a peer, in order within each stream. An exception from it ends the
+   * process.
    */
   receive(from: ServerId, message: PeerMessage): void;
   /**
-   * The peer's connection has closed and a new one was refused, so its process is dead. This is
-   * called once, until the peer is back.
+   * Called when the peer's machine refuses a TCP connection, which proves that its process is dead.
+   * It is not called again until the peer has been back.
    */
   onPeerDown?(id: ServerId): void;
   /**
-   * The peer's process takes our control lane: for the first time, after its death, or after a lost
-   * connection.
+   * Called when the peer accepts this server's control stream: at first contact, and after each
+   * restart or lost connection.
    */
   onPeerUp?(id: ServerId): void;
-  /** A peer knows this server with another disk, so this process must end. */
+  /**
+   * Called when a peer refuses this server for having another disk or a shorter log than before.
+   * This process must exit.
+   */
   onDisowned?(by: ServerId, reason: string): void;
-  /** Judges the hellos and refusals that tell of a promotion: promotion/fence.ts. */
+  /**
+   * Fencing after a disaster promotion (`PromotionFence`). It sees each incoming handshake, and
+   * each refusal by a peer, because either may carry the notice that a cluster is superseded.
+   */
   readonly fence?: { answer(hello: Hello): string | null; hear(refusal: string): boolean };
   readonly log: LogLine;
 }
@@ -66,30 +83,32 @@ interface Peer extends Place {
   readonly certName: string;
   readonly lanes: Readonly<Record<Lane, OutgoingLane>>;
   /**
-   * The state is unknown before the first contact, and after a lost connection, which proves
-   * nothing.
+   * `up` while the control stream is open, and `down` once a TCP connection was refused. `unknown`
+   * before the first contact, and after a lost connection, which proves nothing.
    */
   state: 'unknown' | 'up' | 'down';
-  /** The emulated network loses messages in at least one direction. */
+  /** Whether the emulated network drops all messages in at least one direction. */
   isCut: boolean;
-  /** Another server has the address of this one, which is dialled no more. */
+  /**
+   * Whether the peer was removed and another server has taken its address, so that it isn't
+   * dialled.
+   */
   isReplaced: boolean;
 }
 
 /**
- * The streams to and from every other server, two for each peer and direction, so that control
- * messages never wait behind bulk.
- *
- * `send` only queues. `flush` runs once at the end of each turn, and lets everything for a peer and
- * lane leave as one frame. Messages may be lost when a connection breaks or a queue is full, but
- * they never change, and never overtake each other on a lane.
+ * The connections to and from all other servers. Each peer has two streams in each direction, so
+ * that control messages such as heartbeats never wait behind bulk data.
+ * `send` only queues. `flush` runs in each event-loop iteration, and batches each stream's messages
+ * into as few frames as possible. Messages may be lost if a connection breaks or a queue is full,
+ * but are never altered, nor reordered within a stream.
  */
 export class PeerLinks {
   readonly #options: PeerLinksOptions;
   readonly #self: Place;
   readonly #peers = new Map<ServerId, Peer>();
   #started = false;
-  /** Messages were queued since the last flush, or wait for their time. */
+  /** Whether messages were queued since the last flush, or are still waiting for their due time. */
   #hasQueued = false;
   readonly #versions = new PeerVersions();
   readonly #incoming: IncomingLanes;
@@ -116,7 +135,10 @@ export class PeerLinks {
     for (const peer of options.peers) this.add(peer);
   }
 
-  /** Adds a server that came later. One that is known already changes nothing. */
+  /**
+   * Adds a peer, and connects to it if `start` was called. Does nothing for a peer that is already
+   * known.
+   */
   add(place: PeerPlace): void {
     if (place.id === this.#self.id) throw new Error(`server ${place.id} is listed as its own peer`);
     if (this.#peers.has(place.id)) return;
@@ -127,8 +149,8 @@ export class PeerLinks {
   }
 
   /**
-   * Stops dialling a removed server if its address is among those of the members. It stays known, so
-   * that it is still told of its lost disk if it calls.
+   * Stops dialling a removed server if a current member has its address. It stays known, so that if
+   * it connects with a wiped disk it is still told to exit.
    */
   retire(id: ServerId, membersAddresses: readonly string[]): void {
     const peer = this.#peers.get(id);
@@ -138,21 +160,24 @@ export class PeerLinks {
     peer.lanes.bulk.close();
   }
 
-  /** Takes the lanes of peers at this host:port until `close`. Throws `port_in_use`. */
+  /** Accepts peers' streams at this host:port until `close`. Throws `port_in_use`. */
   listen(address: string): Promise<void> {
     return this.#listener.listen(address);
   }
 
   /**
-   * Begins to connect. This server must listen by then, for a peer that hears it may try to reach
-   * it.
+   * Starts connecting to all peers. Call `listen` first, because a peer that is contacted may
+   * connect back.
    */
   start(): void {
     this.#started = true;
     for (const peer of this.#peers.values()) this.#startPeer(peer);
   }
 
-  /** True once each peer has answered, or was not reached. Call this after `start`. */
+  /**
+   * Whether the first attempt to reach each peer has succeeded or failed. Meaningful only after
+   * `start`.
+   */
   get hasTriedAll(): boolean {
     return ![...this.#peers.values()].some(({ lanes }) => lanes.control.isUntried);
   }
@@ -165,8 +190,8 @@ export class PeerLinks {
 
   send(to: ServerId, message: PeerMessage): void {
     const peer = this.#peers.get(to);
-    // A unit's log may name a server before the registry does so here. Its messages are lost, as
-    // any message may be.
+    // A unit's log may name a server before the local registry replica does. The message is
+    // dropped, as any message may be.
     if (peer === undefined || peer.isReplaced) return;
     peer.lanes[laneOf(message)].push(message, nowMs());
     this.#hasQueued = true;
@@ -183,7 +208,10 @@ export class PeerLinks {
     this.#arm();
   }
 
-  /** Sets the rules of the emulated network at once. All servers need the same ones. */
+  /**
+   * Replaces the rules of the emulated network, with immediate effect. All servers must be given
+   * the same rules.
+   */
   setLinks(rules: readonly LinkRule[]): void {
     this.#rules = rules;
     for (const peer of this.#peers.values()) this.#applyRules(peer);
@@ -195,7 +223,7 @@ export class PeerLinks {
     const back = linkOf(this.#rules, peer, this.#self);
     const silent = isSilent(link) || isSilent(back);
     const isCut = link.cut || back.cut;
-    // A connection that has lost something never continues.
+    // Reconnect after a partition, because a real connection never continues after losing data.
     const isHealed = peer.isCut && !isCut;
     peer.isCut = isCut;
     for (const lane of [peer.lanes.control, peer.lanes.bulk]) {
@@ -316,8 +344,8 @@ export class PeerLinks {
 export interface PeerStats extends Place {
   readonly state: Peer['state'];
   /**
-   * The reason of the last refusal, whichever of the two servers refused the other. It is empty if
-   * this server is welcome.
+   * The reason for the last refused handshake with this peer, whichever side refused. Empty if
+   * there was none, or one has succeeded since.
    */
   readonly refusal: string;
   readonly lanes: readonly LaneStats[];

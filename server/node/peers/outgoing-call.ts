@@ -13,13 +13,16 @@ export interface OutgoingCallOptions {
   readonly callee: Callee;
   readonly tls: ServerTls | null;
   hello(): Uint8Array;
-  /** Takes the peer's first message. */
+  /** Called with the peer's response to the handshake, unless that is a refusal. */
   onWelcome(reply: Uint8Array): void;
-  /** This is called once, and never after `close`. */
+  /** Called once when the call ends or is refused, and never after `close`. */
   onEnd(end: LaneEnd): void;
 }
 
-/** The calling end of a lane, for the life of one connection. */
+/**
+ * One connection of an outgoing peer stream. It sets up TLS and the transport, sends the handshake,
+ * and then writes frames.
+ */
 export class OutgoingCall {
   readonly #options: OutgoingCallOptions;
   readonly #tcp: Socket;
@@ -41,7 +44,10 @@ export class OutgoingCall {
       });
   }
 
-  /** Sends a message that has its prefix. `onWritten` is called when the kernel has taken it. */
+  /**
+   * Sends a message that already has its length prefix. `onWritten` is called once the kernel has
+   * accepted it.
+   */
   write(bytes: Uint8Array, onWritten: () => void): void {
     this.#carrier!.write(bytes, onWritten);
   }

@@ -27,33 +27,52 @@ export interface OutgoingLaneOptions {
   readonly lane: Lane;
   readonly peer: Callee & { readonly id: ServerId };
   readonly tls: ServerTls | null;
-  /** Gives the first frame of a stream. */
+  /** Returns the encoded handshake, which is the first frame on each connection. */
   hello(): Uint8Array;
-  /** Gives the reason why this server won't talk to the process that has welcomed it, or null. */
+  /**
+   * Returns why this server refuses the peer process that has accepted its handshake, or null if it
+   * doesn't.
+   */
   refusalOf(welcome: Welcome): string | null;
   readonly queueBytesMax: number;
   readonly nowMs: () => number;
-  /** Gives the time that this thread has spent without work so far. */
+  /** Returns the total time that this thread's event loop has been idle, in ms. */
   readonly idleMs: () => number;
   readonly random: () => number;
   readonly log: LogLine;
-  /** The peer has welcomed this lane. */
+  /** Called when the peer has accepted the handshake. */
   onOpen(): void;
-  /** A stream that was open has ended. */
+  /** Called when an open connection has ended. */
   onLost(): void;
-  /** The peer's machine says that nobody listens there. */
+  /**
+   * Called when the peer's machine refuses the TCP connection, which means that its process is
+   * dead.
+   */
   onRefused(): void;
-  /** The peer knows this server with another disk, and will never hear it. */
+  /**
+   * Called when the peer refuses this server for good, for having another disk or a shorter log
+   * than before.
+   */
   onDisowned(reason: string): void;
-  /** Takes the text of a refusal, and gives true if that has superseded this server. */
+  /**
+   * Called with the text of a peer's refusal. Returns true if it has a valid notice that a disaster
+   * promotion has superseded this server's cluster.
+   */
   readonly isSupersededBy?: (refusal: string) => boolean;
-  /** The stream has taken what it was given, so `nextDueMs` may be earlier now. */
+  /**
+   * Called when the connection has opened or finished a write, so that `nextDueMs` may have
+   * changed.
+   */
   onProgress(): void;
 }
 
 /**
- * A lane is closed for good, waiting for its next attempt, probing whether anybody listens, opening
- * after its hello, or open after the welcome.
+ * The connection state of an outgoing peer stream:
+ * - `closed`: not started, or shut down;
+ * - `waiting`: backing off before the next attempt;
+ * - `probing`: opening the TCP connection;
+ * - `opening`: awaiting the response to the handshake;
+ * - `open`: sending messages.
  */
 type State =
   | { readonly name: 'closed' }
@@ -63,8 +82,8 @@ type State =
   | { readonly name: 'open'; readonly call: OutgoingCall };
 
 /**
- * A message is compressed before it waits, so that the queue and an emulated line count the bytes
- * that are really sent.
+ * A message that is already encoded and compressed as its own frame. That happens before queueing,
+ * so that the queue and an emulated link count the bytes really sent.
  */
 interface ReadyFrame {
   readonly type: 'frame';
@@ -72,8 +91,8 @@ interface ReadyFrame {
 }
 
 /**
- * Sends messages to one peer on one lane: through a queue, and a stream that is opened again
- * whenever it ends.
+ * Sends the messages of one traffic class to one peer, through a bounded queue and a connection
+ * that is reopened with exponential backoff whenever it ends.
  */
 export class OutgoingLane {
   readonly #options: OutgoingLaneOptions;
@@ -83,11 +102,11 @@ export class OutgoingLane {
   #backoffMs = BACKOFF_MS_MIN;
   #link: Link = PLAIN_LINK;
   /**
-   * The emulated network is silent in at least one direction, so a connection neither opens nor is
-   * seen to close.
+   * Whether the emulated network blocks at least one direction. No new connection is attempted
+   * then, and the peer's death goes unnoticed.
    */
   #silent = false;
-  /** The carrier holds this many bytes that the kernel has not taken. */
+  /** Bytes written to the transport that the kernel has not accepted yet. */
   #unwrittenBytes = 0;
   #frames = 0;
   #frameBytes = 0;
@@ -103,15 +122,18 @@ export class OutgoingLane {
     return this.#state.name === 'open';
   }
 
-  /** True until the first attempt to reach the peer has ended, in whichever way. */
+  /**
+   * Whether the first attempt to reach the peer is still in progress. False during an emulated
+   * partition.
+   */
   get isUntried(): boolean {
     const { name } = this.#state;
     return !this.#hasFailed && !this.#silent && name !== 'open' && name !== 'closed';
   }
 
   /**
-   * Gives the reason why the last attempt failed: the peer refused this server, or another program
-   * answered. It is empty once the peer has welcomed this lane.
+   * The reason for the last refusal: by the peer, by this server, or because another program
+   * answered. Empty once a handshake has succeeded.
    */
   get refusal(): string {
     return this.#lastRefusal;
@@ -145,7 +167,7 @@ export class OutgoingLane {
     this.release(nowMs);
   }
 
-  /** Ends the stream if it is open, and opens another one. */
+  /** Closes the connection and opens a new one. Does nothing unless it is open. */
   reconnect(): void {
     if (!this.isOpen) return;
     this.#wait(0);
@@ -164,7 +186,10 @@ export class OutgoingLane {
     this.#queue.push(frame ?? message, frame?.bytes.length ?? bytes, nowMs, this.#link);
   }
 
-  /** Sends what is due, in as few frames as possible, while the peer keeps up. */
+  /**
+   * Sends the queued messages that are due, in as few frames as possible, until backpressure stops
+   * it.
+   */
   release(nowMs: number): void {
     while (this.#state.name === 'open' && this.#unwrittenBytes < UNWRITTEN_BYTES_MAX) {
       const due = this.#queue.take(nowMs, this.#link, FRAME_BYTES_MAX);
@@ -174,8 +199,8 @@ export class OutgoingLane {
   }
 
   /**
-   * Gives the time at which `release` should be called again, or null if only the peer's progress
-   * can change anything.
+   * Returns the time at which to call `flush` again. Null if there is nothing to send, or the
+   * stream is waiting for the peer.
    */
   nextDueMs(): number | null {
     if (!this.isOpen || this.#unwrittenBytes >= UNWRITTEN_BYTES_MAX) return null;
@@ -188,10 +213,14 @@ export class OutgoingLane {
     this.#queue.clear();
   }
 
-  /** Gives null if the message is better sent as it is, or has to wait for a stream. */
+  /**
+   * Returns the message as a compressed frame of its own. Returns null if compression wouldn't pay,
+   * or no connection is open.
+   */
   #compress(message: PeerMessage, bytes: number, nowMs: number): ReadyFrame | null {
     if (this.#state.name !== 'open') return null;
-    // An emulated line holds bytes back in the queue, where a real one is slow to take writes.
+    // On an emulated link a backlog shows in the queue, whereas on a real one it shows in slow
+    // writes.
     const { bandwidthBytesPerSecond: bandwidth, delayMs } = this.#link;
     if (bandwidth > 0)
       this.#compression.waited((this.#queue.bytes / bandwidth) * 1e3 - delayMs, nowMs);
@@ -208,10 +237,11 @@ export class OutgoingLane {
     this.#frameBytes += frame.length;
     const idleMs = this.#options.idleMs();
     state.call.write(frame, () => {
-      if (this.#state !== state) return; // The stream has ended, and its count with it.
+      if (this.#state !== state) return; // That connection has ended, and the count belongs to a new one.
       this.#unwrittenBytes -= frame.length;
       const nowMs = this.#options.nowMs();
-      // A busy thread is late to learn of a finished write, and lz4 would only make it busier.
+      // Count only idle time: a busy thread is late to see a finished write, and LZ4 would make it
+      // busier.
       this.#compression.waited(this.#options.idleMs() - idleMs, nowMs);
       this.release(nowMs);
       this.#options.onProgress();
@@ -225,8 +255,8 @@ export class OutgoingLane {
   }
 
   /**
-   * The delay is partly random, so that the servers of a cluster don't all try in the same
-   * millisecond.
+   * Schedules the next connection attempt with exponential backoff. Jitter keeps the cluster's
+   * servers from all retrying at once.
    */
   #backOff(): void {
     this.#hasFailed = true;
@@ -237,7 +267,7 @@ export class OutgoingLane {
 
   #probe(): void {
     if (this.#silent) {
-      // Neither an answer nor a refusal would get through.
+      // Neither a response nor a refusal would get through the emulated partition.
       this.#wait(SILENT_POLL_MS);
       return;
     }
@@ -297,21 +327,22 @@ export class OutgoingLane {
       if (saysOtherDisk(end)) this.#options.onDisowned(end.details);
       this.#backoffMs = BACKOFF_MS_MAX;
     }
-    // The peer could not read a message of this server, and the next one may be as wrong.
+    // The peer could not decode a message from this server, and the next may be just as bad.
     const wasWrong = end.code === status.INVALID_ARGUMENT;
     if (wasWrong) {
       this.#refuse(end.details);
       this.#backoffMs = BACKOFF_MS_MAX;
     }
-    // Followers wait to learn whether the process of a lane that was open is dead, so that is
-    // checked at once.
+    // Reconnect at once after losing an open connection, because followers are waiting to learn
+    // whether the peer's process is dead.
     if (wasOpen && !wasWrong) this.#wait(0);
     else this.#backOff();
     if (wasOpen) this.#options.onLost();
   }
 
   /**
-   * A wrong configuration stays wrong, so its refusal is logged once, and not with every attempt.
+   * Records and logs a refusal. A repeated reason is logged only once, because a misconfiguration
+   * fails every attempt.
    */
   #refuse(reason: string): void {
     if (reason === this.#lastRefusal) return;
@@ -329,7 +360,7 @@ export class OutgoingLane {
   }
 }
 
-/** Keeps the order. Messages that follow each other share a frame. */
+/** Encodes queued items into frames, in order. Consecutive uncompressed messages share a frame. */
 function framesOf(due: readonly (PeerMessage | ReadyFrame)[]): Uint8Array[] {
   const frames: Uint8Array[] = [];
   const messages: PeerMessage[] = [];
@@ -349,7 +380,7 @@ function welcomeOf(reply: Uint8Array): Welcome | null {
   try {
     return decodeWelcome(reply);
   } catch {
-    return null; // The program that answers there is no peer.
+    return null; // The program at that address is not a peer.
   }
 }
 
@@ -362,7 +393,7 @@ export interface LaneStats {
   readonly dropped: number;
   readonly vanished: number;
   readonly repeated: number;
-  /** Counts the frames that were sent. */
+  /** Number of frames sent. */
   readonly frames: number;
   readonly frameBytes: number;
 }

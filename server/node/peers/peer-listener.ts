@@ -15,13 +15,19 @@ import { STRANGER_MS_MAX, STRANGERS_MAX } from './limits.ts';
 const NO_PLAINTEXT =
   "this server does not accept plaintext from servers: give the caller tls, or this one tls.plaintext 'all' until it has";
 
-/** The peers' port. It gives each call of a lane to `onCall`, and keeps no other connection long. */
+/**
+ * Listens on the peer port, and passes each incoming stream to `onCall`. Connections without an
+ * accepted stream are limited in number and lifetime.
+ */
 export class PeerListener {
   readonly #tls: ServerTls | null;
   readonly #onCall: (call: IncomingCall) => void;
   readonly #acceptor: Acceptor | null;
   readonly #sockets = new Set<Socket>();
-  /** These connections carry no lane. The oldest is first. */
+  /**
+   * The connections without an accepted stream, oldest first, each with the timer that will close
+   * it.
+   */
   readonly #strangers = new Map<Socket, NodeJS.Timeout>();
   #servers: readonly Server[] = [];
 
@@ -31,7 +37,7 @@ export class PeerListener {
     this.#acceptor = tls === null ? null : new Acceptor(tls, 'peers', LANE_PROTOCOLS);
   }
 
-  /** Throws `port_in_use`. */
+  /** Starts listening at this host:port. Throws `port_in_use`. */
   async listen(address: string): Promise<void> {
     this.#servers = await listenOnAll(address, (socket) => {
       if (this.#acceptor === null) this.#serve(socket);
@@ -39,7 +45,10 @@ export class PeerListener {
     });
   }
 
-  /** The port closes first, so that a peer that loses its lane finds this server gone. */
+  /**
+   * Closes the port and then all connections. In that order, a peer that reconnects is refused, and
+   * so knows that this server is gone.
+   */
   close(): void {
     for (const server of this.#servers) server.close();
     this.#acceptor?.close();

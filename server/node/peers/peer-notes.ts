@@ -5,13 +5,16 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { parseWhole } from '../../system/files/whole-file.ts';
 
-/** Earlier releases read only notes, so the checksum has the form of one, under an id that no server has. */
+/**
+ * The key under which the file's checksum is stored. It looks like a server id that is never used,
+ * because earlier releases accept only per-peer records.
+ */
 const CHECKSUM_KEY = '9999999999';
 
 /**
- * Reads a file with a note on each peer, by its server id. A missing file has none. Nor has a corrupt
- * one, for a wrong note would make a healthy peer exit. Throws `data_folder_foreign` if the file
- * can't be read.
+ * Reads a JSON file with one record per peer, keyed by server id. A missing file counts as empty.
+ * So does a corrupt one, because a wrong record would make a healthy peer exit. Throws
+ * `data_folder_foreign` if the file is unreadable.
  */
 export function readPeerNotes<Note>(
   path: string,
@@ -29,7 +32,10 @@ export function readPeerNotes<Note>(
   return new Map();
 }
 
-/** `asNote` must give a note from which `Number` gets the checksum back. */
+/**
+ * Returns the per-peer records with their CRC-32 added as one more record. `asRecord` must encode
+ * the checksum so that `Number` recovers it.
+ */
 export function withChecksum<Note>(
   notes: Record<string, Note>,
   asNote: (checksum: number) => Note,

@@ -1,15 +1,18 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { CLUSTER_VERSION_MIN } from '../../core/release.ts';
 
-/** One process of a peer, as a hello or a welcome names it. */
+/**
+ * One run of a peer's process, as its handshake identifies it. `epoch` is random, and changes with
+ * each restart.
+ */
 export interface PeerProcess {
   readonly serverId: ServerId;
   readonly epoch: number;
 }
 
 /**
- * Remembers which cluster version the current process of each peer supports, so that the links can
- * refuse a release before the previous one.
+ * Tracks the highest cluster version that each peer's current process supports, so that releases
+ * older than the previous one can be refused.
  */
 export class PeerVersions {
   readonly #known = new Map<ServerId, { readonly epoch: number; readonly version: number }>();
@@ -18,7 +21,10 @@ export class PeerVersions {
     this.#known.set(serverId, { epoch, version });
   }
 
-  /** Gives null unless the process is known to be too old. Both servers log this text. */
+  /**
+   * Returns a refusal if this process is known to run too old a release, or else null. Both servers
+   * log the text.
+   */
   refusalOf(peer: PeerProcess): string | null {
     const known = this.#known.get(peer.serverId);
     if (known?.epoch !== peer.epoch || known.version >= CLUSTER_VERSION_MIN) return null;

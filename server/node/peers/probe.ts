@@ -3,12 +3,17 @@ import { hostAndPort } from '../../system/net/host-and-port.ts';
 import { CONNECT_MS_MAX } from './limits.ts';
 
 /**
- * A socket: somebody listens there. `refused`: the machine answers that nobody does, so the
- * process is dead. `silent`: no answer in time, or any other failure, which proves nothing.
+ * The outcome of a TCP connection attempt:
+ * - a socket: connected;
+ * - `refused`: nothing listens on the port, so the process is dead;
+ * - `silent`: a timeout or any other failure, which proves nothing.
  */
 export type ProbeResult = Socket | 'refused' | 'silent';
 
-/** Opens a TCP connection. Whoever gets the socket must close it. */
+/**
+ * Opens a TCP connection with a timeout, and calls `done` once, unless cancelled. The caller must
+ * close the socket.
+ */
 export function probe(
   address: string,
   done: (result: ProbeResult) => void,
@@ -24,7 +29,7 @@ export function probe(
   };
   socket.setTimeout(CONNECT_MS_MAX, () => end('silent'));
   socket.on('connect', () => end(socket));
-  // A destroyed socket may still report an error, which would end the process without this
+  // A destroyed socket may still emit an error, which would crash the process without this
   // listener.
   socket.on('error', (error: NodeJS.ErrnoException) => {
     end(error.code === 'ECONNREFUSED' ? 'refused' : 'silent');

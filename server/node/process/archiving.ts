@@ -31,14 +31,18 @@ import { wallMs } from '../../system/wall-clock.ts';
 import { assertBooksAllow } from './horizon-books.ts';
 
 const DAY_MS = 86_400_000;
-/** A refusal names at most so many feeds. */
+/** Maximum lagging change feeds to name in an error message. */
 const NAMED_FEEDS_MAX = 8;
-/** The mark of a backup waits this long for the registry. */
+/** Timeout for recording a backup's progress in the cluster registry. */
 const REPORT_BACKUP_MS = 10_000;
 
 type Done = (error: EvenkeelError | null) => void;
 
-/** Checks all that a server can know about a new horizon, and tells how far deleting has come. */
+/**
+ * The server's part in archiving. It validates and stores a new archive horizon (the point up to
+ * which transfers are deleted), records how far backups and change feeds have read, and reports the
+ * progress of deletion.
+ */
 export class Archiving {
   readonly #core: Server;
   readonly #audit: Audit | null;
@@ -72,7 +76,10 @@ export class Archiving {
     });
   }
 
-  /** Rejects with the reason to refuse it. Gives false if the cluster has this horizon already. */
+  /**
+   * Validates a new archive horizon, and rejects with the reason if it is unsafe. Resolves to false
+   * if the cluster already has this horizon, and otherwise to true.
+   */
   async check(operation: ArchiveOperation, read: ReadAll): Promise<boolean> {
     const { horizon, ignoredFeeds } = operation;
     const { registry, changes, units, version } = this.#core;
@@ -89,7 +96,7 @@ export class Archiving {
     if (registry.horizon?.baseHash === horizon.baseHash && registry.horizon.epoch === horizon.epoch)
       return false;
     const timeMs = Number(BigInt(horizon.time) / 1_000_000n);
-    // After a promotion a unit may have a horizon that the registry has not heard of.
+    // After a disaster promotion, a unit may have a horizon that the registry doesn't know.
     const [refusal] = [
       tooNearRefusal(timeMs, wallMs(), this.#minimumDays),
       ...units.map(({ unit, machine }) =>
@@ -98,14 +105,18 @@ export class Archiving {
     ].filter((one) => one !== null);
     if (refusal !== undefined) throw refused(refusal.code, refusal.message);
     await assertSealed(this.#audit, horizon);
-    // A server of the previous release may have sent the cuts, and reports none.
+    // Before that cluster version, the backup may have been served by an older server, which
+    // doesn't report its progress.
     if (version.supports(RuleVersion.backupMarks)) assertBackedUp(registry.feeds, horizon);
     assertFeedsPassed(registry.feeds, horizon, ignoredFeeds);
     await assertBooksAllow(operation, registry.horizon, read);
     return true;
   }
 
-  /** Stores a horizon that has passed `check` in the registry. */
+  /**
+   * Stores an archive horizon that has passed `check` in the cluster registry. `signal` cancels the
+   * request.
+   */
   store({ horizon }: ArchiveOperation, left: AbortSignal): Promise<void> {
     return asked((done) => this.#core.changes.changeHorizon(horizon, done), left);
   }
@@ -115,7 +126,8 @@ export class Archiving {
     const name = `${prefix}${feed}`;
     const { grants, isInForce } = this.#core.registry.access;
     const owner = feedOwners(grants)(name);
-    // Without a grant to show where this name ends, a shorter one could move the feed's mark.
+    // Feed names are `caller/feed`. Unless a grant names this caller, another whose name is a
+    // prefix of it could report for the same feed.
     if (isInForce && owner.length < prefix.length)
       throw denial(
         'permission_denied',
@@ -127,24 +139,34 @@ export class Archiving {
     return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, left);
   }
 
-  /** Records that a backup has the whole cut of this time. Rejects with `unavailable`. */
+  /**
+   * Records in the cluster registry that a backup has all records up to `timeMs`, which allows
+   * archiving up to then. Rejects with `unavailable` on a timeout.
+   */
   async reportBackup(timeMs: number): Promise<void> {
     if (!this.#core.version.supports(RuleVersion.backupMarks)) return;
     const late = AbortSignal.timeout(REPORT_BACKUP_MS);
-    // With the cut's own time as that of the report, a slow run never moves the mark back.
+    // Dating the report by the backup's cut keeps a slow run from moving the recorded progress
+    // back.
     const mark = { name: BACKUP_FEED, beforeMs: timeMs + 1, atMs: timeMs };
     await Promise.race([this.#report(mark, late), once(late, 'abort')]);
     if (late.aborted) throw new EvenkeelError('unavailable', 'the registry does not answer');
   }
 
-  /** The registry knows a feed's place to within a day, which is a 35th of the nearest horizon. */
+  /**
+   * Reports a change feed's progress to the cluster registry, which tracks it in steps of 1 day, or
+   * of 1/35 of the horizon's minimum age if that is less.
+   */
   #report(mark: FeedMark, left: AbortSignal): Promise<void> {
     const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
     return asked((done) => this.#core.changes.reportFeed({ mark, stepMs }, done), left);
   }
 }
 
-/** The epoch fixes the time of a horizon, and the root and the last row of each unit. */
+/**
+ * Checks that a new archive horizon matches this cluster's own audit log at its epoch (balance
+ * snapshot): the time, and each unit's Merkle root and last row. Throws `base_differs`.
+ */
 async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon): Promise<void> {
   const differs = (why: string): EvenkeelError =>
     refused('base_differs', `${why}; give this cluster's own backup`);
@@ -160,7 +182,8 @@ async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon
     const ms = BigInt(head.time) / 1_000_000n;
     if (ms > lastMs) lastMs = ms;
   }
-  // A horizon has the last nanosecond of the millisecond in which the last unit sealed.
+  // A horizon's time is the last nanosecond of the millisecond in which the last unit sealed the
+  // epoch.
   const sealed = (lastMs + 1n) * 1_000_000n - 1n;
   if (BigInt(time) !== sealed)
     throw differs(
@@ -168,14 +191,20 @@ async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon
     );
 }
 
-/** Unlike other feeds, the backup must exist, and can't be ignored. */
+/**
+ * Throws `horizon_beyond_backup` unless a backup has reported all records up to the archive
+ * horizon. Unlike a change feed, the backup must exist, and can't be ignored.
+ */
 function assertBackedUp(feeds: readonly FeedMark[], horizon: ClusterHorizon): void {
   if (feeds.some((mark) => mark.name === BACKUP_FEED && !isBehind(mark, horizon))) return;
   const text = `the cluster knows of no backup with the records up to ${timeText(horizon.time)}; run 'evenkeel backup' first`;
   throw refused('horizon_beyond_backup', text);
 }
 
-/** `CALLER/*` among the ignored names stands for all that begin with `CALLER/`. */
+/**
+ * Throws `feed_behind` if a change feed has not read up to the archive horizon, unless it is in
+ * `ignored`. There, `CALLER/*` matches all names that begin with `CALLER/`.
+ */
 function assertFeedsPassed(
   feeds: readonly FeedMark[],
   horizon: ClusterHorizon,

@@ -29,7 +29,7 @@ async function start(): Promise<{ port: number; rules: (readonly LinkRule[] | 'r
   return { port: port!, rules };
 }
 
-/** Sends `text` in the given pieces, and gives every answer until the connection ends. */
+/** Sends `text` in the given chunks, and returns every response until the connection ends. */
 async function raw(port: number, ...pieces: string[]): Promise<ControlReply[]> {
   const socket = connect(port, '127.0.0.1');
   const ended = new Promise((done) => socket.on('close', done));
@@ -55,7 +55,7 @@ async function ask(port: number, command: ControlCommand): Promise<ControlReply 
 }
 
 describe('the control socket', () => {
-  test('sets and resets links, answers pings, tells the status', async () => {
+  test('sets and resets links, answers pings, and reports the status', async () => {
     const { port, rules } = await start();
     const rule = { from: 'hz1', to: '*', cut: true, bothWays: true };
     expect(await ask(port, { command: 'ping' })).toEqual({ ok: true });
@@ -65,7 +65,7 @@ describe('the control socket', () => {
     expect(rules).toEqual([[rule], 'reset']);
   });
 
-  test('answers lines in order, however they are cut', async () => {
+  test('answers lines in order, however they are split', async () => {
     const { port } = await start();
     const replies = await raw(
       port,
@@ -93,7 +93,7 @@ describe('the control socket', () => {
     expect(rules).toEqual([]);
   });
 
-  test('answers a fault of its own, too', async () => {
+  test('also answers after an internal error', async () => {
     const { port } = await start();
     await ask(port, { command: 'resetLinks' });
     await ask(port, { command: 'resetLinks' });
@@ -118,7 +118,7 @@ describe('the control socket', () => {
     expect(error).toHaveLength(2_000);
   });
 
-  test('ends with a line that has no end', async () => {
+  test('closes the connection on an endless line', async () => {
     const { port } = await start();
     const replies = await raw(port, 'x'.repeat(300 << 10));
     expect(replies).toEqual([{ ok: false, error: expect.stringContaining('a line of more than') }]);

@@ -6,12 +6,15 @@ import type { LinkRule } from '../../system/net/emulation.ts';
 import { shortLine } from '../../system/text/plain-text.ts';
 import type { PeerStats } from '../peers/links.ts';
 
-/** A longer line ends its connection. */
+/** Maximum length of a command line. A longer one closes the connection. */
 const LINE_BYTES_MAX = 256 << 10;
 const CONNECTIONS_MAX = 16;
-/** An error may quote what was sent, so it is cut to this length. */
+/** Length to which an error message is truncated, because it may quote the input. */
 const ERROR_CHARS_MAX = 2_000;
-/** The control socket must never listen elsewhere, for everybody who can connect may cut links. */
+/**
+ * The control socket listens only on loopback, because anybody who can connect can partition the
+ * emulated network.
+ */
 const HOST = '127.0.0.1';
 
 const commandSchema = z.discriminatedUnion('command', [
@@ -19,9 +22,9 @@ const commandSchema = z.discriminatedUnion('command', [
   z.strictObject({ command: z.literal('status') }),
   /** `setLinks` replaces all rules of the emulated network. */
   z.strictObject({ command: z.literal('setLinks'), rules: linkRulesSchema }),
-  /** `resetLinks` restores the rules of the configuration. */
+  /** `resetLinks` restores the emulated network's rules from the configuration. */
   z.strictObject({ command: z.literal('resetLinks') }),
-  /** `advanceClock` moves the clock forward by some seconds, or to a time. */
+  /** `advanceClock` moves the server's clock forward, either by `seconds` or `to` a time. */
   z.strictObject({
     command: z.literal('advanceClock'),
     seconds: z.number().min(0).exactOptional(),
@@ -34,38 +37,40 @@ export type ControlReply =
   | { readonly ok: true; readonly status?: unknown; readonly time?: string }
   | { readonly ok: false; readonly error: string };
 
-/** A server answers `status` with this. */
+/** The response to the control socket's `status` command. */
 export interface ControlStatus {
   readonly links: readonly LinkRule[];
   readonly peers: readonly PeerStats[];
   readonly work: ServerWork;
 }
 
-/** Counts the work of a server since its start, for measurements of its cost. */
+/** Counters of a server's work since it started, for measuring its costs. */
 export interface ServerWork {
   readonly turns: number;
   readonly flushes: number;
   readonly commits: number;
   readonly committedBytes: number;
-  /** The first one is unit 1. */
+  /** The local replica's state for each unit, at index `unit - 1`. */
   readonly units: readonly { readonly leads: boolean; readonly commitIndex: number }[];
 }
 
 export interface ControlHooks {
-  /** Gives what is wrong with the rules. If anything is, none of them may have been set. */
+  /**
+   * Replaces the emulated network's rules, and returns the problems found in them. If there are
+   * any, it must change nothing.
+   */
   setLinks(rules: readonly LinkRule[]): readonly string[];
   resetLinks(): void;
   status(): unknown;
-  /** Gives the new time. */
+  /** Moves the server's clock forward, and resolves to the new time in ISO 8601. */
   advanceClock(command: { readonly seconds?: number; readonly to?: string }): Promise<string>;
 }
 
 /**
- * The control socket of rehearsals: JSON lines on the loopback address, answered in order. It
- * exists only with `drill`.
- *
- * A line that is no JSON is answered and ends the connection. A web page can choose the body of a
- * browser's request, which comes after such lines and is therefore never read.
+ * Opens the control socket that drills and tests use: JSON lines on loopback, answered in order. It
+ * exists only if `drill` is configured.
+ * A line that isn't JSON gets an error and closes the connection. That keeps web pages out: they
+ * can choose an HTTP request's body, but its headers come first.
  */
 export async function startControl(port: number, hooks: ControlHooks): Promise<{ close(): void }> {
   const sockets = new Set<Socket>();
@@ -97,7 +102,7 @@ function serve(socket: Socket, hooks: ControlHooks): void {
     answered = answered.then(async () => void (socket.writableEnded || (await step())));
   };
   const leave = (error: string) => inTurn(() => socket.end(lineOf({ ok: false, error })));
-  // A caller that has ended its side, as `nc` does, still gets its answers.
+  // A client that has half-closed the connection, as `nc` does, still gets its responses.
   socket.on('end', () => inTurn(() => socket.end()));
   readLines(socket, leave, (line) => {
     let value: unknown;
@@ -142,7 +147,10 @@ function lineOf(reply: ControlReply): string {
   return `${JSON.stringify({ ...reply, error })}\n`;
 }
 
-/** Calls `onLine` for each whole line, until the connection ends or a line is too long. */
+/**
+ * Calls `onLine` for each complete line until the connection ends, and `onTooLong` for a line above
+ * LINE_BYTES_MAX.
+ */
 function readLines(
   socket: Socket,
   onTooLong: (error: string) => void,

@@ -1,17 +1,23 @@
 import { performance } from 'node:perf_hooks';
 
 export interface EventLoopDriverOptions {
-  /** Gives the time of the core's next tick, on the clock of `performance.now`. */
+  /**
+   * Returns the time of the server core's next tick, on the clock of `performance.now`, or Infinity
+   * for none.
+   */
   tickDueMs(): number;
   tick(): void;
-  /** Hands the core the inputs that have asked for no turn. */
+  /**
+   * Called before each iteration, to hand the core the inputs that don't schedule one themselves,
+   * such as finished log flushes.
+   */
   poll(): void;
   turn(): void;
 }
 
 /**
- * Decides when the server core works: once after all inputs of an event-loop round, and when it
- * wants a tick. Each input calls `soon`, so that many inputs make one turn.
+ * Drives the server core from Node's event loop. Each input calls `schedule`, so that all inputs of
+ * one event-loop iteration are processed in one batch. A timer delivers the core's ticks.
  */
 export class EventLoopDriver {
   readonly #options: EventLoopDriverOptions;
@@ -29,7 +35,7 @@ export class EventLoopDriver {
     this.#immediate ??= setImmediate(this.#turn);
   }
 
-  /** Counts the turns since the start. */
+  /** Number of iterations run since the start. */
   get turns(): number {
     return this.#turns;
   }

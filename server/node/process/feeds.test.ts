@@ -3,7 +3,7 @@ import { revised } from '../../core/placement/revision.ts';
 import { topologyOf } from '../../core/placement/situation.fixture.ts';
 import { feedsOf } from './feeds.ts';
 
-it('names a silent holder of a unit last', () => {
+it("lists a unit's silent server last", () => {
   const placements = [{ unit: 1, servers: [1, 2, 3] }];
   const topology = revised(topologyOf(['hz1', 'hz2', 'sh1', 'hz1']), { placements });
   const peers = [5_000, 10, 10].map((heardMsAgo, i) => ({ server: i + 1, heardMsAgo }));

@@ -12,9 +12,10 @@ import { serversOf } from '../../system/config/servers.ts';
 import { ElsewhereError } from '../../system/net/elsewhere.ts';
 
 /**
- * Clients get events directly from what this server has applied. An error there means that an
- * invariant is broken: it goes to `fatal`, and also to the stream that waits. A stream of a unit
- * that is not here, leaves, or meets corrupt books ends with `no_copy`.
+ * Returns the source of clients' event streams (change feeds), which read directly from this
+ * server's replicas. A stream whose unit is not here, moves away or is corrupt ends with `no_copy`,
+ * which names other servers. An unexpected error while reading events is a broken invariant, and
+ * also goes to `fatal`.
  */
 export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error) => void): Feeds {
   const noCopy = (unit: number) => {
@@ -25,7 +26,8 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
       topology === null
         ? servers
         : holdersOf(topology, unit).flatMap((holder) => servers.filter(({ id }) => id === holder));
-    // Callers try them in turn, and each one that hangs costs them a timeout.
+    // Silent servers go last, because clients try them in order, and each one that hangs costs a
+    // timeout.
     const isSilent = (id: number) =>
       !core.health.peers.some(({ server, heardMsAgo }) => server === id && heardMsAgo < HEARD_MS);
     const sorted = holders.toSorted((a, b) => +isSilent(a.id) - +isSilent(b.id));
@@ -39,12 +41,13 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
     },
     open: (unit, after, cursor, tellsErasures) => {
       const { topology, formers } = core.registry;
-      // Cursors are checked against the registry, and tell of it.
+      // Cursors depend on the predecessor clusters that the registry lists.
       if (topology === null) throw new EvenkeelError('unavailable', 'this server is starting');
       const lost = cursor.length === 0 ? null : lostEventsOf(unit, cursor, formers);
       if (lost !== null) throw eventsLost(unit, lost);
       const replica = core.unit(unit);
-      // A copy that is on its way here would keep the stream silent until it has arrived.
+      // A replica that is still being transferred here would leave the stream silent until it has
+      // arrived.
       if (
         replica === undefined ||
         replica.group.isHalted ||

@@ -12,7 +12,9 @@ import { Growth, type ReplicaSize } from './growth.ts';
 
 const FILE = 'growth.json';
 const LOOK_MS = 5_000;
-/** This rate is assumed for a new replica until the server has received one. */
+/**
+ * The assumed speed of transferring a replica to a new server, until this server has measured one.
+ */
 const REPLICA_BYTES_PER_SECOND = 10e6;
 const NO_PAGES: Pages = { usedBytes: 0, freeBytes: 0 };
 
@@ -21,7 +23,10 @@ interface Seen extends ReplicaSize, Pages {
   readonly booksFreeBytes: number;
 }
 
-/** Looks at the sizes of a server's replicas every few seconds, and tells how long disk and memory last. */
+/**
+ * Samples the sizes of a server's replicas every 5 s, and forecasts how long its disk and memory
+ * will last.
+ */
 export class Forecaster {
   readonly #file: string;
   readonly #memoryBytes: number;
@@ -29,7 +34,7 @@ export class Forecaster {
   readonly #audit: Audit | null;
   readonly #growth: Growth;
   readonly #timer = setInterval(() => this.#lookSoon(), LOOK_MS);
-  /** Each replica had this size and applied index at the last look. */
+  /** Each replica's size and applied index at the last poll, by unit. */
   #seen = new Map<number, Seen>();
   #isLooking = false;
   #saving = Promise.resolve();
@@ -49,7 +54,10 @@ export class Forecaster {
     this.#lookSoon();
   }
 
-  /** `roomBytes` is the free space of the disk beyond its reserve. */
+  /**
+   * Returns the forecast of days until the disk and the memory are full. `spareBytes` is the disk's
+   * free space beyond its reserve.
+   */
   forecast(roomBytes: number): Forecast {
     const { measuredMs, bytesPerDay, accountsPerDay } = this.#growth.rates;
     const { receivedBytesPerSecond } = this.#growth.record;
@@ -81,7 +89,10 @@ export class Forecaster {
     await this.#saving;
   }
 
-  /** A look that fails leaves the last sizes. Others report what is wrong with the files. */
+  /**
+   * Starts measuring the replicas, unless that is in progress. A failure keeps the last sizes, and
+   * is ignored because other code reports problems with the files.
+   */
   #lookSoon(): void {
     if (this.#isLooking) return;
     this.#isLooking = true;
@@ -96,7 +107,7 @@ export class Forecaster {
     const sizes = this.#units.map((unit) => this.#sizeOf(unit, logs));
     this.#seen = new Map(sizes.map((size) => [size.unit, size]));
     if (!this.#growth.observe(Date.now(), sizes)) return;
-    // There is no sync, for a file that a power cut spoils costs only the measurements.
+    // No sync is needed, because a file corrupted by a power cut costs only the measurements.
     const draft = `${this.#file}.tmp`;
     this.#saving = writeFile(draft, JSON.stringify(this.#growth.record))
       .then(() => rename(draft, this.#file))
@@ -108,7 +119,7 @@ export class Forecaster {
     const own = books instanceof SqliteBooks ? books.pages : NO_PAGES;
     const log = logs?.get(unit) ?? NO_PAGES;
     const { index, lastTimestamp, initialised, accountCount } = machine;
-    // A replica that catches up applies old entries, and an idle one applies none.
+    // A replica that is catching up applies old entries, while an idle one applies none.
     const isRecent = Number(lastTimestamp / 1_000_000n) > Date.now() - LOOK_MS;
     const isIdle = group.leader !== 0 && index === this.#seen.get(unit)?.index;
     const isCurrent = (isRecent || isIdle) && (logs?.has(unit) ?? true);
@@ -126,7 +137,9 @@ export class Forecaster {
   }
 }
 
-/** Gives -1 if there is room, and no growth is known. */
+/**
+ * Returns the days until `headroom` is used up: 0 if it already is, and -1 if no growth is known.
+ */
 function daysOf(room: number, perDay: number): number {
   if (room <= 0) return 0;
   return perDay > 0 ? room / perDay : -1;

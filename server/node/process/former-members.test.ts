@@ -10,7 +10,7 @@ it.each([
   ['still votes', group(1, [1, 2, 3])],
   ['still leads', group(3)],
   ['may be needed for a leader', group(0)],
-])('hears a removed server that %s, and never again once all groups have let it go', (_, slow) => {
+])('accepts a removed server that %s, and never again once all groups have dropped it', (_, slow) => {
   const former = new FormerMembers();
   const isFormerAfter = (other: typeof slow) => {
     former.look([3], [group(1), other], []);
@@ -24,7 +24,7 @@ it.each([
 it.each([
   { unit: 7, servers: [3, 5, 6] },
   { unit: 7, servers: [8, 5, 6], before: [3, 5, 6] },
-])('hears a removed server that a unit held elsewhere still has: %j', (placement) => {
+])('accepts a removed server that a unit on other servers still has: %j', (placement) => {
   const former = new FormerMembers();
   for (let looks = 0; looks < 3; looks += 1) former.look([3], [group(1)], [placement]);
   expect(former.has(3)).toBe(false);

@@ -7,12 +7,16 @@ interface GroupView {
 }
 
 /**
- * A removed server's certificate stays valid, and its machine may end up anywhere. So nothing that
- * it says is heard any more, once no group needs it: it votes until its groups have let it go.
+ * Tracks the removed servers whose messages are ignored. A removed server's certificate stays
+ * valid, and its machine may end up anywhere. But it still votes until its Raft groups have dropped
+ * it, so it is ignored only once none needs it.
  */
 export class FormerMembers {
   readonly #former = new Set<ServerId>();
-  /** These get the time until the next look to finish what their clients have asked. */
+  /**
+   * Removed servers that no group needs any more. They have until the next `update` to finish their
+   * clients' requests.
+   */
   #leaving: readonly ServerId[] = [];
 
   has(server: ServerId): boolean {
@@ -20,8 +24,9 @@ export class FormerMembers {
   }
 
   /**
-   * A replica without a leader may lag, and not know whom its group still needs. Only the placements
-   * tell of units that are held elsewhere.
+   * Call this regularly. A server in `removed` is ignored once 2 calls in a row find that no Raft
+   * group needs it. A local group without a leader may be out of date, so it counts as needing
+   * everyone. `placements` cover the units on other servers.
    */
   look(
     removed: readonly ServerId[],

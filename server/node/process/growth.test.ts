@@ -8,7 +8,7 @@ function replica(unit: number, usedBytes: number, state: ReplicaSize['state'] = 
   return { unit, usedBytes, accounts: usedBytes / 100, state };
 }
 
-/** Observes one replica every hour, with the size that `sizeAt` gives for the hour. */
+/** Observes one replica every hour, with the size that `sizeAt` returns for the hour. */
 function grown(hours: number, sizeAt: (hour: number) => number): Growth {
   const growth = new Growth(null);
   for (let hour = 0; hour <= hours; hour += 1)
@@ -16,7 +16,7 @@ function grown(hours: number, sizeAt: (hour: number) => number): Growth {
   return growth;
 }
 
-it('knows nothing without replicas, before a minute has passed, or from a spoilt record', () => {
+it('has no rates without replicas, before a minute has passed, or from a corrupt record', () => {
   const growth = new Growth({ samples: { 1: [['a']] } });
   expect(growth.rates).toEqual(UNKNOWN);
   expect(growth.observe(0, [replica(1, 0)])).toBe(true);
@@ -44,7 +44,7 @@ it('still knows the growth right after a month was archived', () => {
   expect(bytesPerDay).toBe((6 * 24 * 700) / 7);
 });
 
-it('takes a replica that comes or goes for no growth, and measures how fast it came', () => {
+it('does not count an added or removed replica as growth, and measures how fast it arrived', () => {
   const growth = grown(1, (hour) => 100 * hour);
   growth.observe(2 * HOUR_MS, [replica(1, 200), replica(2, 0, 'empty')]);
   growth.observe(3 * HOUR_MS, [replica(1, 300), replica(2, 1e9, 'behind')]);

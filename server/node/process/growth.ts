@@ -2,55 +2,75 @@ import { z } from 'zod';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** Growth is that of the last week, or of the last day if that is faster. */
+/**
+ * The windows over which growth is measured: the last day and the last week. The faster rate
+ * counts.
+ */
 const WINDOWS_MS = [DAY_MS, 7 * DAY_MS] as const;
-/** A shorter time tells nothing of growth. */
+/** Minimum period of measurement before growth rates are reported. */
 const MEASURED_MS_MIN = 60_000;
-/** A smaller replica tells nothing of the rate at which this server receives one. */
+/** Minimum size of received replicas from which this server's transfer speed is measured. */
 const RECEIVED_BYTES_MIN = 256 << 20;
 
-/** A sample is the time in ms since 1970, the bytes in use, and the accounts. */
+/** One measurement of a replica: [time in ms since 1970, bytes in use, number of accounts]. */
 const sampleSchema = z.tuple([z.number(), z.number(), z.number()]);
 type Sample = z.infer<typeof sampleSchema>;
 
 const recordSchema = z.object({
-  /** Each unit has a sample for every hour, oldest first. */
+  /** Hourly measurements by unit, oldest first. */
   samples: z.record(z.string(), z.array(sampleSchema)),
-  /** These units have been receiving their replicas since that time. */
+  /** The units whose replicas this server is receiving, and since when. Null if there are none. */
   receiving: z.object({ sinceMs: z.number(), units: z.array(z.number()) }).nullable(),
-  /** The rate of the last replicas received, until they were up to date. 0 if there were none. */
+  /**
+   * The speed at which the last large replicas were received, including catching up. 0 if never
+   * measured.
+   */
   receivedBytesPerSecond: z.number(),
 });
 
 export interface ReplicaSize {
   readonly unit: number;
-  /** The pages in use of the books and the audit log. */
+  /** Bytes in the used pages of the unit's SQLite books and audit log. */
   readonly usedBytes: number;
   readonly accounts: number;
-  /** The size of a replica that is catching up says nothing of growth. */
+  /**
+   * Whether the replica has no data yet, is catching up, or is up to date. Only the size of a
+   * current one measures growth.
+   */
   readonly state: 'empty' | 'behind' | 'current';
 }
 
 export interface GrowthRates {
-  /** All replicas have been measured for this long. 0 means that the rates are not known. */
+  /**
+   * The period over which all replicas have been measured. 0 means that the rates are not known
+   * yet.
+   */
   readonly measuredMs: number;
   readonly bytesPerDay: number;
   readonly accountsPerDay: number;
 }
 
-/** Measures how fast a server's replicas grow. Each counts by itself, so one that comes or goes is no growth. */
+/**
+ * Measures how fast a server's replicas grow. Each is measured separately, so adding or removing
+ * one doesn't count as growth.
+ */
 export class Growth {
-  /** This is what must outlast a restart. */
+  /** The state to persist across restarts, as JSON. */
   readonly record: z.infer<typeof recordSchema>;
   readonly #latest = new Map<string, Sample>();
 
-  /** `stored` is an earlier `record`. With anything else the measuring begins anew. */
+  /**
+   * `stored` is an earlier `record`. Anything else, such as null, starts the measurements afresh.
+   */
   constructor(stored: unknown) {
     const empty = { samples: {}, receiving: null, receivedBytesPerSecond: 0 };
     this.record = recordSchema.safeParse(stored).data ?? empty;
   }
 
-  /** Takes the sizes of all replicas. Returns true if `record` has changed. */
+  /**
+   * Records the current sizes of all replicas. Returns true if `record` has changed and should be
+   * saved.
+   */
   observe(nowMs: number, replicas: readonly ReplicaSize[]): boolean {
     const before = this.record.samples;
     let hasChanged = this.#timeReceiving(nowMs, replicas);
@@ -114,8 +134,9 @@ export class Growth {
 }
 
 /**
- * Sums the growth day by day. What is deleted daily is taken off, but a day that archives a month does
- * not hide the growth of the others.
+ * Returns the bytes gained between two samples, summed day by day, with a day that shrinks counted
+ * as 0. So daily deletions are subtracted, but a day that archives a month doesn't hide the other
+ * days' growth.
  */
 function grownBytes(samples: readonly Sample[], first: Sample, last: Sample): number {
   if (last[0] <= first[0]) return 0;
@@ -123,7 +144,7 @@ function grownBytes(samples: readonly Sample[], first: Sample, last: Sample): nu
   return Math.max(0, last[1] - before[1]) + grownBytes(samples, first, before);
 }
 
-/** Finds the newest sample that is not after that time, or else the oldest. */
+/** Returns the index of the newest sample at or before `fromMs`, or 0 if there is none. */
 function startOf(samples: readonly Sample[], fromMs: number): number {
   return Math.max(
     0,

@@ -1,4 +1,5 @@
-// A horizon can't be taken back, so the server makes sure that the books can be kept without what it deletes.
+// Checks that the bank can still do its bookkeeping without the transfers that a new archive
+// horizon deletes. A horizon can't be undone.
 
 import { DAY_MS, parseDay } from '../../../bank/basics/dates.ts';
 import { KEPT_HISTORY } from '../../../bank/basics/kept.ts';
@@ -10,10 +11,14 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import { type ClusterHorizon, covers } from '../../core/registry/horizon.ts';
 
-/** A refusal names at most so many ledgers. */
+/** Maximum ledgers to name in an error message. */
 const NAMED_LEDGERS_MAX = 32;
 
-/** Throws `base_differs`, `day_open`, and `unavailable` if the books can't be read. */
+/**
+ * Checks that a new archive horizon deletes nothing that the bank still needs. Throws
+ * `base_differs` if the base backup's keep rules or retired ids are wrong, `day_open` if an earlier
+ * business day is not closed, and `unavailable` if the ledger can't be read.
+ */
 export async function assertBooksAllow(
   { horizon, ignoredLedgers = [] }: ArchiveOperation,
   former: ClusterHorizon | null,
@@ -29,7 +34,10 @@ export async function assertBooksAllow(
   await assertDaysClosed(timeMs, ignoredLedgers, read);
 }
 
-/** That no earlier rule is dropped is part of `Horizon.follows`. */
+/**
+ * Returns what is wrong with a new archive horizon's rules for which transfers to keep, or null.
+ * `Horizon.follows` checks separately that no earlier rule is dropped.
+ */
 function rulesProblem(
   { rules, time }: ClusterHorizon,
   former: ClusterHorizon | null,
@@ -42,7 +50,11 @@ function rulesProblem(
   return isInForce ? null : 'has a keep rule that begins after its time';
 }
 
-/** A base retires the ids from a day before the first account up to a day before its own time. */
+/**
+ * Returns what is wrong with the range of time-based transfer ids that a new archive horizon
+ * retires, or null. It should run from a day before the first account up to a day before the
+ * horizon.
+ */
 async function idsProblem(
   { idsFromMs, idsToMs }: ClusterHorizon,
   former: ClusterHorizon | null,
@@ -54,7 +66,7 @@ async function idsProblem(
   if (idsFromMs === former?.idsFromMs) return null;
   const [first] = (await read(Ledger.method.queryAccounts, { limit: 1 })).accounts;
   const firstMs = first === undefined ? timeMs : Number(first.timestamp / 1_000_000n);
-  // The second day allows for the parts of a spread account, which have timestamps of their own.
+  // The second day allows for a spread (sharded) account, whose parts have different timestamps.
   const isEarly = idsFromMs < Math.min(firstMs, timeMs) - 2 * DAY_MS;
   return isEarly ? "retires ids from long before the cluster's first account" : null;
 }
@@ -66,7 +78,7 @@ async function assertDaysClosed(
 ): Promise<void> {
   const { institutions, unreadableLedgers } = await readInstitutions(read);
   const isChecked = (ledger: number): boolean => !ignored.includes(ledger);
-  // A rehearsed day is never overdue: it ends when it is closed.
+  // A rehearsed business day is never overdue, because it ends only when it is closed.
   const open = institutions
     .filter(
       ({ timeZone, openDay, overdueDays }) =>
@@ -85,7 +97,10 @@ async function assertDaysClosed(
   }
 }
 
-/** The caller need not be a reader of these ledgers, and so learns no more than their numbers. */
+/**
+ * Lists ledgers for an error message, by number only, because the caller may have no right to read
+ * them.
+ */
 function ledgersText(ledgers: readonly number[]): string {
   const named = ledgers.slice(0, NAMED_LEDGERS_MAX).map((ledger) => `ledger ${ledger}`);
   if (ledgers.length > named.length) named.push(`and ${ledgers.length - named.length} more`);

@@ -1,4 +1,4 @@
-// The thread of jobs/thread.ts begins here.
+// Entry point of the worker thread that server/api/jobs/thread.ts starts.
 
 import { serveJobs } from '../../api/jobs/serve.ts';
 import { workInBackground } from '../../system/priority.ts';

@@ -7,7 +7,9 @@ import { serverChannel } from '../../system/net/server-channel.ts';
 import { ServerTls } from '../../system/tls/server-tls.ts';
 import type { PeerPlace } from '../peers/links.ts';
 
-/** The name that the server's certificate must bear is filled in here. */
+/**
+ * A member of the cluster, with `certName` (the name that its certificate must have) always set.
+ */
 export type NamedServer = Required<ServerRow>;
 
 export function membersOf(config: ServerConfig, topology: Topology | null): NamedServer[] {
@@ -20,19 +22,25 @@ export function peersAmong(members: readonly NamedServer[], self: number): PeerP
     .map(({ id, zone, peerAddress, certName }) => ({ id, zone, address: peerAddress, certName }));
 }
 
-/** Gives null for a server without TLS. Throws `bad_certificate`. */
+/**
+ * Loads this server's TLS credentials, or returns null if TLS is not configured. Throws
+ * `bad_certificate`.
+ */
 export async function openTls(config: ServerConfig, log: LogLine): Promise<ServerTls | null> {
   if (config.tls === undefined) return null;
   const { certName } = membersOf(config, null).find(({ id }) => id === config.server)!;
   return ServerTls.open({ ...config.tls, certName, log });
 }
 
-/** The result gives the credentials for calling a member at its address for users. */
+/**
+ * Returns a function that makes the gRPC credentials for calling a member at its client address.
+ * They check that member's certificate name.
+ */
 export function memberChannels(
   members: () => readonly NamedServer[],
   tls: ServerTls | null,
 ): (address: string) => ChannelCredentials {
-  // No certificate bears the empty name, so nobody is believed at an address that has left.
+  // No certificate has the empty name, so nobody is trusted at an address that no member has.
   const calleeAt = (address: string) =>
     members().findLast((member) => member.address === address) ?? { address, certName: '' };
   return (address) => serverChannel(() => calleeAt(address), tls);

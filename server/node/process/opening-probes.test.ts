@@ -11,7 +11,7 @@ const PROBE = `
     () => new Promise((resolve) => setTimeout(resolve, 20)).then(() => ask(path)));
   ask('/livez').then(() => ask('/readyz'));`;
 
-it('probes are answered while the main thread is held, and then the port is free', async () => {
+it('probes are answered while the main thread is blocked, and then the port is free', async () => {
   const [port] = await freePorts(1);
   const metricsListen = `127.0.0.1:${port}`;
   const end = answerProbesWhileOpening({ metricsListen } as ServerConfig, () => {});

@@ -4,9 +4,10 @@ import type { LogLine } from '../../core/log-line.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 
 /**
- * Reading a large log and books back holds the main thread for minutes, and a supervisor must not
- * take that for a hang. So a thread of its own answers probes until the result is called, which
- * frees the port. Nobody waits for that thread: a short start is over before it listens.
+ * Starts a worker thread that answers health probes on the metrics port during startup. Loading a
+ * large log and database blocks the main thread for minutes, which a supervisor must not mistake
+ * for a hang. The returned function stops the thread and frees the port. A short startup may end
+ * before the thread listens.
  */
 export function answerProbesWhileOpening(config: ServerConfig, log: LogLine): () => Promise<void> {
   if (config.metricsListen === undefined) return () => Promise.resolve();

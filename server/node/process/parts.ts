@@ -21,12 +21,17 @@ import type { Forecaster } from './forecaster.ts';
 import type { NamedServer } from './members.ts';
 import type { Readiness } from './readiness.ts';
 
-/** The parts of a running process that its ports and its status read. */
+/**
+ * The components of a running server process, as its optional ports and status reports need them.
+ */
 export interface ProcessParts {
   readonly config: ServerConfig;
   readonly release: Release;
   readonly dataFolder: string;
-  /** The start has found so many of the folder's small files corrupt. */
+  /**
+   * Number of small files in the data folder (identity and peer records) that were found corrupt at
+   * startup.
+   */
   readonly otherCorruptions: number;
   readonly booksFileOf: (unit: number) => string;
   readonly tls: ServerTls | null;

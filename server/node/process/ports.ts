@@ -1,4 +1,4 @@
-// The optional ports of a server. Each function gives null if the configuration does not ask for it.
+// The optional ports of a server. Each `open…` function returns null if its port is not configured.
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { serveConsole } from '../../api/console/console.ts';
 import { type JsonPort, serveJson } from '../../api/http/port.ts';
@@ -22,7 +22,7 @@ export interface Port {
 
 const STOPPING = 'the server is stopping';
 
-/** Throws `port_in_use` if any port of the server is taken. */
+/** Throws `port_in_use` if the server's peer, client, metrics, console or HTTP port is taken. */
 export async function checkPortsFree(config: ServerConfig): Promise<void> {
   const { peerListen, listen, metricsListen, consoleListen, httpListen } = config;
   for (const address of [peerListen, listen, metricsListen, consoleListen, httpListen])
@@ -73,7 +73,7 @@ export async function openConsole(parts: ProcessParts): Promise<Port | null> {
     services,
     audit,
     sources: () => ({
-      // No console shows the sizes of the books.
+      // The console doesn't show the sizes of the books, so don't measure them.
       ...figuresOf(
         parts,
         viewOf(parts, () => 0),

@@ -37,7 +37,7 @@ function server() {
   return { core, readiness, answer };
 }
 
-it('a server that knows all leaders serves, but is ready only once it is level with them', () => {
+it('a server that knows all leaders serves, but is ready only once it has caught up with them', () => {
   const { readiness, answer } = server();
   readiness.askLeaders(0);
   answer(false);
@@ -71,7 +71,7 @@ const learn = (core: Core) => core.units[0].group.raft.membership.learners.push(
 
 const place = (core: Core, placement: object) =>
   Object.assign(core.registry.topology, { layout: { placements: [{ unit: 1, ...placement }] } });
-/** The copy of unit 1 knows no leader and has no vote. */
+/** The replica of unit 1 knows no leader and has no vote. */
 const lose = (core: Core, placement: object) => {
   learn(core);
   core.units[0].group.leader = 0;
@@ -92,7 +92,7 @@ it.each<[string | null, (core: Core) => unknown]>([
   [null, (core) => lose(core, { servers: [1, 2, 4], before: [1, 2, SELF] })],
   [null, (core) => lose(core, { servers: [1, 2, 4] })],
   [null, (core) => learn(Object.assign(core, { standbysOf: () => [SELF] }))],
-])('a server that is level says: %s', (why, change) => {
+])('a server that is caught up reports: %s', (why, change) => {
   const { core, readiness, answer } = server();
   readiness.askLeaders(0);
   answer();

@@ -4,11 +4,14 @@ import type { Server } from '../../core/server/server.ts';
 import { placementOf, REGISTRY_UNIT, votersOfList } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 
-/** A replica is level while it has applied all that its unit had committed this long ago. */
+/**
+ * A replica counts as caught up if it has applied everything that its unit had committed this long
+ * ago.
+ */
 export const LEVEL_MS_MAX = 5_000;
-/** A replica that is level asks its leader again after this long. */
+/** Interval at which a replica confirms with its leader (ReadIndex) that it is caught up. */
 export const LEVEL_ASK_MS = 1_000;
-/** While no server writes to its log, the question is put off for at most this long. */
+/** Maximum extra delay of a replica's catch-up check while no peer writes to its log. */
 export const LEVEL_STILL_MS = 2_500;
 
 export type ReadinessCore = Pick<
@@ -17,17 +20,21 @@ export type ReadinessCore = Pick<
 >;
 
 /**
- * Says whether a server takes requests, and whether the others could do without one more.
- *
- * Only the units count in which the registry has this server vote for good. A copy that comes, goes
- * or is kept without a vote holds up no request, so it takes no server from a load balancer.
- * But while one that comes or goes has a vote, its unit relies on it, so it must be level and sound.
+ * Decides a server's health status: whether it can take requests, and whether it is ready, so that
+ * the next server may be restarted.
+ * Only units in which this server is a permanent voter count. A replica that is arriving, leaving
+ * or non-voting delays no request, so it shouldn't take the server out of a load balancer. But
+ * while an arriving or leaving replica has a vote, its unit relies on it, so it must be caught up
+ * and intact.
  */
 export class Readiness {
   readonly #self: number;
   readonly #core: ReadinessCore;
   readonly #authority: Pick<Authority, 'isKnown'>;
-  /** Each unit's replica has applied all that was committed at this time. */
+  /**
+   * For each replica, the latest time as of which it is confirmed to have applied everything
+   * committed.
+   */
   readonly #levelAtMs = new WeakMap<object, number>();
   readonly #asking = new WeakSet<object>();
 
@@ -37,11 +44,14 @@ export class Readiness {
     this.#authority = authority;
   }
 
-  /** Gives null once this server knows a leader and the slots of its units. gRPC's health says so. */
+  /**
+   * Returns why this server can't take requests yet, or null once the registry and each of its
+   * units have a leader and are initialized. It drives the gRPC health service.
+   */
   whyNotServing(): string | null {
     const { registry, isDiskSpent } = this.#core;
-    // Rights are confirmed by an entry, for which a spent disk has no room. Such a server gives no
-    // role to anybody, but its start must end, so that `status` is asked and names the disk.
+    // Confirming access rights takes a log entry, which a full disk can't store. Such a server
+    // grants no roles, but must finish starting, so that `status` can report the disk.
     if (registry.topology === null || !(this.#authority.isKnown || isDiskSpent)) {
       return 'the registry has no leader yet';
     }
@@ -60,7 +70,10 @@ export class Readiness {
     return `unit ${first.unit} has no leader yet, ${units.filter(isLed).length} of ${units.length} have`;
   }
 
-  /** Gives null if this server serves, and does its whole part in its units. */
+  /**
+   * Returns why `/readyz` should fail, or null if this server takes requests, and its voting
+   * replicas are intact and caught up.
+   */
   whyNotReady(nowMs: number): string | null {
     const { registry, isCutOff, isDiskSpent, recovering } = this.#core;
     if (registry.isRemoved) return 'this server was removed from the cluster';
@@ -75,8 +88,9 @@ export class Readiness {
   }
 
   /**
-   * Call this regularly. Heartbeats name no more than a follower holds, so it learns only by asking
-   * how far its unit has come.
+   * Confirms with each unit's leader (ReadIndex) that the local replica is caught up. Call it
+   * regularly. Heartbeats can't show that, because they carry no commit index beyond what the
+   * follower has.
    */
   askLeaders(nowMs: number): void {
     for (const replica of [this.#core.registry, ...this.#core.units]) {
@@ -97,7 +111,7 @@ export class Readiness {
 
   #isReliedOn(unit: number): boolean {
     if (this.#counts(unit)) return true;
-    // A replica that has left may never hear that it has lost its vote.
+    // A replica that has been moved away may never learn that it has lost its vote.
     if (placementOf(this.#core.registry.topology ?? {}, unit)?.before === undefined) return false;
     const replica = this.#core.units.find((one) => one.unit === unit);
     return replica !== undefined && votersOf(replica.group.raft.membership).includes(this.#self);
@@ -131,7 +145,10 @@ export class Readiness {
   }
 }
 
-/** Tells whether this server knows a leader of the unit, and its slots. Corrupt books need not have these. */
+/**
+ * Whether this server knows the unit's leader, and its replica is initialized. A replica halted by
+ * corruption need not be initialized.
+ */
 function isLed(unit: LedgerUnit): boolean {
   return unit.group.leader !== 0 && (unit.machine.initialised || unit.group.isHalted);
 }

@@ -26,16 +26,22 @@ export interface ServerPeersOptions {
   readonly tls: ServerTls | null;
   readonly epoch: number;
   readonly log: LogLine;
-  /** The core sends while it opens, so it is made after the links. */
+  /**
+   * Returns the server core. It is a getter because the core sends messages while it opens, and so
+   * is created after the links.
+   */
   readonly core: () => Server;
-  /** Runs a call into the core, and asks for a turn. */
+  /** Runs a call into the server core, and schedules an iteration to process its effects. */
   readonly input: (run: () => void) => void;
   readonly receive: (from: ServerId, message: PeerMessage) => void;
   readonly fatal: (error: Error) => void;
   readonly onSuperseded: FenceOptions['onSuperseded'];
 }
 
-/** Keeps a server's links to the other members, and decides whom of them it still believes. */
+/**
+ * Manages a server's links to the other members. It follows the cluster registry's membership, and
+ * shuts out peers that were removed, have lost data, or belong to a superseded cluster.
+ */
 export class ServerPeers {
   readonly links: PeerLinks;
   readonly fence: Fence;
@@ -46,7 +52,9 @@ export class ServerPeers {
   #knownTopology: Topology | null = null;
   #members: readonly NamedServer[];
 
-  /** So many files of notes on the peers were corrupt at the start. */
+  /**
+   * Number of files with records on peers (disks and log positions) that were corrupt at startup.
+   */
   corruptions = 0;
   readonly #logCorruption: LogLine = (...line) => {
     this.corruptions += 1;
@@ -62,7 +70,7 @@ export class ServerPeers {
     this.fence = new Fence({
       ...options,
       formers: () => core().registry.formers,
-      // Books that were not loaded may have retired all keys but the newest.
+      // A replica whose books couldn't be loaded may have retired all keys but the newest.
       keyGeneration: () =>
         Math.max(
           0,
@@ -80,8 +88,8 @@ export class ServerPeers {
   }
 
   /**
-   * The registry's log brings new servers. Connections to servers that leave stay open, for these
-   * may have yet to learn of it, until another server has their address.
+   * Adds links to the servers that are new in the cluster registry. A removed server stays
+   * connected until another takes its address, because it may not know of its removal yet.
    */
   followRegistry(): void {
     const { config, core } = this.#options;
@@ -94,11 +102,14 @@ export class ServerPeers {
     for (const id of topology?.removed ?? []) this.links.retire(id, addresses);
   }
 
-  /** Call this every few seconds. */
+  /**
+   * Periodic upkeep, to be called every few seconds: saves the peers' log positions, notifies the
+   * servers of superseded clusters, and updates which removed servers are ignored.
+   */
   look(): void {
     void this.noteLogs();
     this.tellFormerServers();
-    // Without TLS a removed server could say that it is any other.
+    // Without TLS, ignoring a removed server is pointless, because it could claim any other id.
     if (this.#options.tls === null) return;
     const { registry, units } = this.#options.core();
     const groups = [registry, ...units].map(({ group }) => group);
@@ -107,7 +118,8 @@ export class ServerPeers {
   }
 
   tellFormerServers(): void {
-    // Former servers are in no zone of this cluster, so of an emulated network only `*` names them.
+    // A predecessor cluster's servers are in no zone of this one, so only the emulated network's
+    // `*` rules apply to them.
     const { server: id, zone } = this.#options.config;
     if (isSilent(linkOf(this.links.links, { id, zone }, { id: 0, zone: '' }))) return;
     const inUse = this.#members.map(({ peerAddress }) => peerAddress);
@@ -130,7 +142,8 @@ export class ServerPeers {
       protocol: release.protocol,
       ruleVersion: release.ruleVersion,
       disk: folder.disk,
-      // The folder keeps the founders of the first start. The configuration may have changed since.
+      // Use the founders that the data folder recorded at the first start, because the
+      // configuration may have changed.
       founders: [...folder.founders].sort((a, b) => a - b),
       diskRefusal: (hello) =>
         knownDisks.refusalOf(hello.serverId, hello.disk) ?? this.#olderLogRefusal(hello),

@@ -79,21 +79,32 @@ import { clusterTimeMs } from './topology-view.ts';
 import { warmUp } from './warm-up.ts';
 
 /**
- * A stopping server waits at most this long for another leader, for the last answers, and for the
- * books. Supervisors give all of it 5 s.
+ * How long a stopping server waits for other servers to take over its leaderships. The whole
+ * shutdown must fit in the 5 s that supervisors allow.
  */
 const HAND_OVER_MS_MAX = 1_000;
+/** How long a stopping server waits for requests in progress to be answered. */
 const ANSWER_MS_MAX = 300;
+/** How long a stopping server waits for its applied state to be written back to SQLite. */
 const WRITE_BACK_MS_MAX = 3_000;
-/** A starting server waits at most this long for its peers to say whether it is superseded. */
+/**
+ * How long a starting server waits for its peers' handshakes, which reveal if a disaster promotion
+ * has superseded its cluster.
+ */
 const ASK_MS_MAX = 2_000;
 const POLL_MS = 10;
 const HEALTH_MS = 500;
-/** This poll rides on ticks, because a timer of its own would wake an idle server more often. */
+/**
+ * Interval of the check whether this server is cut off from all other zones. It runs on ticks,
+ * because its own timer would wake an idle server more often.
+ */
 const CUT_OFF_POLL_MS = 100;
 const PEERS_LOOK_MS = 5_000;
 
-/** One server as a process of its own, with files, sockets, threads and time around the core. */
+/**
+ * A running server. It hosts the deterministic core, and supplies it with files, sockets, threads
+ * and clocks.
+ */
 export class ServerProcess {
   readonly links: PeerLinks;
   readonly #config: ServerConfig;
@@ -122,7 +133,7 @@ export class ServerProcess {
   readonly #healthTimer: NodeJS.Timeout;
   readonly #peers: ServerPeers;
   readonly #peersTimer: NodeJS.Timeout;
-  /** The files of these copies are being deleted. */
+  /** The deletions in progress of replicas that have left this server. `stop` waits for them. */
   readonly #removals = new Set<Promise<void>>();
   #control: Port | null = null;
   #metrics: Port | null = null;
@@ -131,17 +142,20 @@ export class ServerProcess {
   #address = '';
   #cutOffDueMs = 0;
   #stopping = false;
-  /** The server is superseded. It tells its peers, and then exits with this error. */
+  /**
+   * Set once a disaster promotion has superseded this server's cluster. After the peers are
+   * notified, it resolves to the error to exit with.
+   */
   #superseded: Promise<Error> | null = null;
 
   /**
-   * Throws `EvenkeelError` if the folder, the log or the books belong to another server or can't be
-   * trusted, if a port is taken, or if a peer's release is too old. Nothing has changed then, except
-   * that older books may have been converted.
-   *
-   * `onFatal` is called when the process must end at once, because an invariant is broken or a disk
-   * has failed. `release` tells what the server may speak and apply, if that is less than this code
-   * can.
+   * Starts a server, and resolves once it listens on all its ports.
+   * Throws `EvenkeelError` if the data folder, log or books belong to another server or can't be
+   * trusted, if a port is taken, or if a peer's release is too old. Nothing has changed then,
+   * except that older books may have been converted.
+   * `onFatal` is called when the process must end at once, for example after a broken invariant or
+   * a disk failure. `release` can limit the protocol and cluster versions to less than this code
+   * supports.
    */
   static async start(
     config: ServerConfig,
@@ -159,7 +173,7 @@ export class ServerProcess {
     await refuseIfSuperseded(config, tls);
     await refuseSkippedRelease(config, tls);
     const issuers = await Issuers.open(config.access, log);
-    // Opening the log writes, so another server that runs here must be noticed before.
+    // Opening the log writes to it, so first detect a server that is already running here.
     await checkPortsFree(config);
     const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
     const founders = config.join ? [] : config.servers.map(({ id }) => id);
@@ -249,10 +263,10 @@ export class ServerProcess {
     this.links = this.#peers.links;
     const { enabled, secretFile } = config.audit;
     const audit = enabled && secretFile !== undefined ? { secretFile, ...openFeed() } : null;
-    // A thread that nobody closes keeps the process alive, so it starts only after everything that
-    // may throw.
+    // An unclosed thread keeps the process alive, so it starts as late as possible, and is closed
+    // if the core fails to open.
     this.#storage = new StorageThread({ log, ...books, feed: audit?.sender ?? null });
-    // The core may ask for a turn while it opens, so the turns exist before it.
+    // The core may schedule an iteration while it opens, so the driver must exist first.
     this.#turns = new EventLoopDriver({
       tickDueMs: () => this.#core.tickDueMs,
       tick: () => this.#guarded(() => this.#tick()),
@@ -369,14 +383,14 @@ export class ServerProcess {
     this.#peersTimer = setInterval(() => this.#peers.look(), PEERS_LOOK_MS);
   }
 
-  /** Gives the host:port of the gRPC services. */
+  /** The host:port on which the gRPC services listen. */
   get address(): string {
     return this.#address;
   }
 
   /**
-   * Resolves once this server knows a leader of every unit that it votes in. Until then `tell`
-   * gets what it waits for, whenever that changes.
+   * Resolves once this server knows a leader of every unit that it votes in, or is stopping. Until
+   * then `onWait` is called with what it is waiting for, whenever that changes.
    */
   async ready(tell: (waitsFor: string) => void = () => {}): Promise<void> {
     let told: string | null = null;
@@ -393,7 +407,10 @@ export class ServerProcess {
     }
   }
 
-  /** Real work warms a server up better, and must not wait. */
+  /**
+   * Starts the JIT warm-up in the background. It stops when real work arrives, which warms the
+   * server up better and must not be delayed.
+   */
   #warmUp(): void {
     const core = this.#core;
     const hasWorked = () =>
@@ -405,7 +422,8 @@ export class ServerProcess {
   }
 
   #turn(): void {
-    // Leaders wait for the acks of a flush that has just ended, so these leave first.
+    // Send the acks of a log flush that has just finished first, because leaders are waiting for
+    // them.
     this.links.flush();
     this.#core.turn();
     this.#peers.followRegistry();
@@ -418,7 +436,7 @@ export class ServerProcess {
     this.#audit?.tellNews();
     const nowMs = performance.now();
     if (nowMs < this.#cutOffDueMs) return;
-    // Heartbeats are not exact, and one that comes a little early must count.
+    // Allow a tick's slack, because the heartbeats that cause ticks may come slightly early.
     this.#cutOffDueMs = nowMs + CUT_OFF_POLL_MS - this.#config.consensus.tickMs;
     this.#core.sendClientsAwayIfCutOff();
   }
@@ -432,8 +450,8 @@ export class ServerProcess {
   }
 
   /**
-   * Hands its units over, sends its clients elsewhere, writes what is applied into the books, and
-   * releases the data folder.
+   * Shuts down gracefully: hands leaderships over, sends clients elsewhere, writes the applied
+   * state back to SQLite, and releases the data folder.
    */
   async stop(): Promise<void> {
     this.#stopping = true;
@@ -444,7 +462,7 @@ export class ServerProcess {
     this.#console?.close();
     this.#services.setServing(false);
     await within(HAND_OVER_MS_MAX, () => this.#core.handOver());
-    // Requests that are under way are still answered. New ones go to another server.
+    // Requests in progress are still answered. New ones go to another server.
     let answered = false;
     this.#front.close();
     this.#clientServer.tryShutdown(() => {
@@ -460,7 +478,7 @@ export class ServerProcess {
     this.#flushThread.look();
     this.#core.stop();
     this.#disk.stopCompressing();
-    // Nothing may still be written when the next process takes the folder.
+    // All writes must have finished before the next process takes the folder.
     while (this.#disk.busy) await sleep(POLL_MS);
     this.#disk.close();
     await this.#flushThread.close();
@@ -478,7 +496,10 @@ export class ServerProcess {
     this.#folder.release();
   }
 
-  /** A successor answers the hellos with its notice, so these come before the first client. */
+  /**
+   * Connects to the peers before any client is served, and throws if one reports that a disaster
+   * promotion has superseded this cluster.
+   */
   async #askPeers(): Promise<void> {
     this.#peers.followRegistry();
     this.links.start();
@@ -487,7 +508,10 @@ export class ServerProcess {
     if (this.#superseded !== null) throw await this.#superseded;
   }
 
-  /** The thread that answers probes during the start has the metrics port until it is ended. */
+  /**
+   * Opens the optional ports. The thread that answers probes during startup holds the metrics port,
+   * so `endOpeningProbes` is called first.
+   */
   async #openPorts(endOpeningProbes: () => Promise<void>): Promise<void> {
     this.#control = await openControl(this.#parts);
     await endOpeningProbes();
@@ -541,7 +565,10 @@ export class ServerProcess {
     };
   }
 
-  /** The audit log goes first, so that none outlives its books. After a crash the core asks again. */
+  /**
+   * Deletes the files of a replica that has left this server. The audit log goes first, so that it
+   * never outlives the unit's books. After a crash the core requests the deletion again.
+   */
   async #removeCopy(unit: number): Promise<void> {
     await this.#audit?.followHoldings();
     await removeStoreInBackground(storeFile(this.#folder.path, unit));
@@ -554,8 +581,8 @@ export class ServerProcess {
   }
 
   /**
-   * An error out of the core means that an invariant is broken, so nothing that it says can be
-   * trusted any more.
+   * Runs a call into the core, unless the cluster is superseded. An exception is fatal, because it
+   * means a broken invariant.
    */
   #guarded(run: () => void): void {
     if (this.#superseded !== null) return;
@@ -581,7 +608,7 @@ function booksFiles(dataFolder: string, units: number): string[] {
   return Array.from({ length: units }, (_, i) => booksFile(booksFolder(dataFolder), i + 1));
 }
 
-/** Resolves once `isDone` gives true, or the time is over. */
+/** Polls until `isDone` returns true or `limitMs` has passed. It resolves in both cases. */
 async function within(limitMs: number, isDone: () => boolean): Promise<void> {
   const untilMs = performance.now() + limitMs;
   while (!isDone() && performance.now() < untilMs) await sleep(POLL_MS);

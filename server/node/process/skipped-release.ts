@@ -11,11 +11,10 @@ import { visit } from './visit.ts';
 const FILE = 'release.json';
 
 /**
- * Throws `release_skipped` if a server of the cluster is running a release before the previous one.
- * Call this before the folder is opened: opening may convert the books, and there is no way back.
- *
- * Only the first start of a release on a folder asks. Afterwards an old server that comes up by
- * mistake must not keep this one down, and the links refuse it (peers/peer-versions.ts).
+ * Throws `release_skipped` if a server of the cluster runs a release older than the previous one.
+ * Call it before opening the data folder, which may convert the books irreversibly.
+ * It checks only at a release's first start in a folder. Later, an old server started by mistake
+ * must not keep this one down, and is refused at the handshake instead (`PeerVersions`).
  */
 export async function refuseSkippedRelease(
   config: ServerConfig,
@@ -36,13 +35,16 @@ export async function refuseSkippedRelease(
   );
 }
 
-/** Call this once the log and the books are open. */
+/**
+ * Records that this release has started in the data folder, so that later starts skip
+ * `refuseSkippedRelease`. Call it once the log and the books are open.
+ */
 export function noteStart(folder: string): void {
   if (hasStarted(folder)) return;
   try {
     writeWhole(folder, FILE, { clusterVersionMin: CLUSTER_VERSION_MIN });
   } catch {
-    // A server must start on a full disk too. The next start asks the peers again.
+    // A server must be able to start on a full disk. The next start checks the peers again.
   }
 }
 
@@ -53,6 +55,6 @@ function hasStarted(folder: string): boolean {
     const noted = JSON.parse(readFileSync(path, 'utf8')) as { clusterVersionMin: number };
     return noted.clusterVersionMin >= CLUSTER_VERSION_MIN;
   } catch {
-    return false; // The peers are asked again, and the file is written anew.
+    return false; // The peers are checked again, and the file is rewritten.
   }
 }

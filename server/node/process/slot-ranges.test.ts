@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { slotRanges } from './slot-ranges.ts';
 
-it('gives each unit its slots as few ranges, also where a unit has several', () => {
+it("merges each unit's slots into ranges, also where a unit has several", () => {
   const ranges = slotRanges(Uint16Array.of(3, 3, 1, 3, 2, 2));
   expect([...ranges]).toEqual([
     [

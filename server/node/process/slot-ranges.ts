@@ -1,12 +1,12 @@
-/** The range includes both its ends. */
+/** A range of consecutive hash slots, including both ends. */
 export interface SlotRange {
   readonly first: number;
   last: number;
 }
 
 /**
- * Gives the slots of each unit as ranges. One pass serves all units, for a pass for each of
- * hundreds of units would hold up the server.
+ * Groups the hash slots into ranges, by unit. `owners` has each slot's unit. It makes a single
+ * pass, because one for each of hundreds of units would stall the server.
  */
 export function slotRanges(owners: Uint16Array): Map<number, SlotRange[]> {
   const ranges = new Map<number, SlotRange[]>();

@@ -36,7 +36,7 @@ function start() {
   return held;
 }
 
-/** Damages the file before each turn of a loop. Flips of low bits mostly leave valid JSON. */
+/** Damages the file before each iteration of a loop. Flips of low bits mostly leave valid JSON. */
 function* damages(name: string, ...older: Buffer[]): Generator<void> {
   const file = read(name);
   const others = readdirSync(folder)

@@ -1,4 +1,4 @@
-// What a server says of itself: to clients, to metrics and the console, and to drills.
+// A server's reports on itself: for GetTopology, for metrics and the console, and for drills.
 
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Figures } from '../../api/metrics/metrics.ts';
@@ -19,13 +19,16 @@ export function topologyOf(parts: ProcessParts): GetTopologyResponse {
   return { ...view, usage, forecast, archive: archiving.status };
 }
 
-/** Gives the topology without usage and forecast, which take several system calls a unit. */
+/**
+ * Returns the response of GetTopology without the usage, forecast and archive status. The first two
+ * take several system calls per unit.
+ */
 export function viewOf(
   parts: ProcessParts,
   booksBytes: (unit: number) => number,
 ): GetTopologyResponse {
   const { config, release, core, links, audit, tls, access, arbiterCheck, disk } = parts;
-  // These peers refuse this server, or it refuses them. Each has told the other.
+  // Peers that refuse this server, or that it refuses. Both sides know the reason.
   const refusedPeers = links
     .stats()
     .filter(({ refusal }) => refusal !== '')
@@ -50,7 +53,7 @@ export function figuresOf(
 ): Figures {
   const { health, load, requestEnds, logFlushes, erasuresPending } = core;
   const logs = new Map(audit?.progress.map(({ log, checkedMs }) => [log, checkedMs]));
-  // The log of epochs belongs to no unit, so it counts for all.
+  // The audit log of epochs belongs to no single unit, so it counts for each.
   const checks = storage.books.map(({ unit, checkedMs }) => ({
     unit,
     checkedMs: Math.min(checkedMs, logs.get(unit) ?? checkedMs, logs.get(EPOCHS_LOG) ?? checkedMs),

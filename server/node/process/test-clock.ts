@@ -2,14 +2,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { advanceWallClock, wallMs } from '../../system/wall-clock.ts';
 import type { ProcessParts } from './parts.ts';
 
-/** Timestamps end in 2262. */
+/**
+ * The latest time to which the test clock may be moved. The ledger's timestamps overflow in 2262.
+ */
 const LAST_MS = Date.UTC(2200, 0);
 const EXPIRY_MS_MAX = 60_000;
 const POLL_MS = 2;
-/** A crossing's age rests on another reading of the clock. */
+/**
+ * Tolerance when comparing a cross-unit transfer's age with the clock, because the two are read at
+ * different moments.
+ */
 const SLACK_MS = 1_000;
 
-/** Moves the clock of a server for tests, and gives its time once all holds that are due have expired. */
+/**
+ * Moves a test server's clock forward, by `seconds` or `to` a time. Resolves to the new time once
+ * all pending transfers that are due have expired.
+ */
 export async function advanceClock(
   { config, core }: Pick<ProcessParts, 'config' | 'core'>,
   { seconds, to }: { readonly seconds?: number | undefined; readonly to?: string | undefined },
@@ -29,7 +37,8 @@ export async function advanceClock(
   advanceWallClock(toMs - nowMs);
   const isDue = (deadline: bigint | null) => deadline !== null && deadline / 1_000_000n < toMs + 1;
   await waitWhile(() => core.units.some(({ machine }) => isDue(machine.nextDeadline)));
-  // The payee's unit hears of an expiry by a crossing. Those of later transfers don't count.
+  // An expiry reaches the payee's unit as a cross-unit transfer, so wait for those, but not for any
+  // that start later.
   const expiredMs = wallMs();
   await waitWhile(() =>
     core.units.some(

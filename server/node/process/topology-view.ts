@@ -32,7 +32,8 @@ import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
 
 /**
- * Gives the answer to GetTopology: the registry as far as this server has it, and its own replicas.
+ * Builds the response of GetTopology from this server's replica of the cluster registry and the
+ * state of its other replicas.
  */
 export function topologyView(
   config: ServerConfig,
@@ -109,7 +110,7 @@ export function topologyView(
         rttMs === null ? [] : [{ serverId: server, ms: rttMs }],
       ),
     },
-    // Another server may have the address of a removed one by now.
+    // Leave out removed servers, whose address may belong to another server by now.
     refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
     recoveries: core.recovering.map(recoveryView),
     ruleVersion,
@@ -130,7 +131,11 @@ export function topologyView(
   });
 }
 
-/** This server's clock alone does not decide. Timestamps never go back, so the time is not before them. */
+/**
+ * Returns the cluster's current time in ms since 1970: this server's clock, corrected by its error
+ * relative to its peers. It is never before a time that the timestamps of all local units have
+ * reached.
+ */
 export function clusterTimeMs(core: Server, units: number): number {
   const bookedMs = Array.from({ length: units }, (_, i) => core.unit(i + 1)).flatMap((unit) =>
     unit === undefined ? [] : Number(unit.machine.lastTimestamp / 1_000_000n),
@@ -139,7 +144,10 @@ export function clusterTimeMs(core: Server, units: number): number {
   return Math.max(Math.round(wallMs() - core.health.clockErrorMs), reachedMs);
 }
 
-/** An institution is known here by the account of its control records. */
+/**
+ * Returns the ledgers that have an institution but are not reserved, so that any writer can book on
+ * the bank's accounts. An institution is recognized by its control account.
+ */
 function unprotectedLedgers({ registry, isInside }: Server): number[] {
   const reserved = new Set(registry.access.isInForce ? registry.access.reserved : []);
   return (registry.topology?.ledgers ?? []).flatMap(({ ledger }) => {
@@ -166,7 +174,10 @@ const ROLES = {
   leader: Role.LEADER,
 } as const;
 
-/** Gives the role of a replica. A follower without a vote is a learner, or no replica at all. */
+/**
+ * Returns a replica's Raft role for the API. A follower that is neither voter nor learner has the
+ * role NONE.
+ */
 function roleOf({ role, membership }: RaftStatus, self: number): Role {
   if (membership.learners.includes(self)) return Role.LEARNER;
   return role === 'follower' && !votersOf(membership).includes(self) ? Role.NONE : ROLES[role];
@@ -192,7 +203,8 @@ function replicaView(unit: LedgerUnit, self: number, core: Server) {
     lastIndex: BigInt(status.lastIndex),
     executionDigest: unit.machine.digest,
     role: roleOf(status, self),
-    // Programs of older releases wait until a new server is among the voters.
+    // Standbys are listed as voters, because tools of older releases wait until a new server is
+    // among them.
     voters: [...votersOf(status.membership), ...standbys].sort((a, b) => a - b),
     standbys: [...standbys],
     learners: status.membership.learners.filter((id) => !standbys.includes(id)),
@@ -216,7 +228,10 @@ function snapshotView({ from, bytesPerSecond, secondsLeft }: SnapshotProgress) {
   };
 }
 
-/** States that pass within moments, such as a leader transfer, are no standstill. */
+/**
+ * Returns why this server has paused a unit, or '' if it has not. Brief pauses, such as a leader
+ * transfer, are not reported.
+ */
 function standstillOf(
   unit: LedgerUnit,
   isDiskSpent: boolean,

@@ -8,7 +8,10 @@ import { Cpu } from '../../system/cpu.ts';
 
 let cpu: Cpu | undefined;
 
-/** Measures what this server has and has used. `views` tell the sizes of its books. */
+/**
+ * Measures this server's cores and disk size, its CPU time, and the rows and bytes that it stores.
+ * `views` supply the size of each unit's SQLite books.
+ */
 export function usageOf(dataFolder: string, core: Server, views: readonly Unit[]): Usage {
   const { user, system } = process.cpuUsage();
   cpu ??= new Cpu();
@@ -28,7 +31,7 @@ export function usageOf(dataFolder: string, core: Server, views: readonly Unit[]
   });
 }
 
-/** Gives the size of an SQLite file with its write-ahead file, or 0 if there is none. */
+/** Returns the size of an SQLite database including its WAL file, or 0 if it doesn't exist. */
 export function databaseBytes(file: string): number {
   const sizeOf = (path: string) => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   return sizeOf(file) + sizeOf(`${existsSync(file) ? realpathSync(file) : file}-wal`);

@@ -1,7 +1,11 @@
 import { createRequire } from 'node:module';
 
-// The package asks for itself by name: a checkout and the built package differ in their depth.
+// Resolve the package by its name, because this file is at different depths in a checkout and in
+// the built package.
 const manifest = createRequire(import.meta.url)('evenkeel/package.json') as { version: string };
 
-/** The version of this program, for people. Servers go by each other's protocol and rules. */
+/**
+ * The release number of this program, for display. Compatibility between servers depends on their
+ * protocol and cluster versions instead.
+ */
 export const VERSION = manifest.version;

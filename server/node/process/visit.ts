@@ -14,19 +14,25 @@ import { type Method, pathOf } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import type { NamedServer } from './members.ts';
 
-/** A connection, and each answer over it, may take this long. */
+/** Timeout for connecting to a server that is being inspected, and for each call to it. */
 export const ANSWER_MS_MAX = 3_000;
 const ANSWER_BYTES_MAX = 4 << 20;
-/** A message of gRPC follows a flag and its length. An empty request is all zeros. */
+/**
+ * Size of gRPC's message prefix: a compression flag and a length. An empty request is just a prefix
+ * of zeros.
+ */
 const PREFIX_BYTES = 5;
-/** The header `date` tells whole seconds. */
+/** Resolution of the HTTP `date` header. */
 const DATE_STEP_MS = 1_000;
 
 export interface Trouble {
   /**
-   * `closed`: the machine says that nobody listens. `unknown`: the host's name has no address.
-   * `silent`: nothing came in time. `refused`: the server doesn't take the visitor's certificate.
-   * `wrong`: somebody answers, but not as this server should.
+   * Why a server's port could not be used:
+   * - `closed`: nothing listens there;
+   * - `unknown`: the host name doesn't resolve;
+   * - `silent`: a timeout, or the host is unreachable;
+   * - `refused`: the server rejects the caller's certificate;
+   * - `wrong`: something answers, but not as this server should.
    */
   readonly kind: 'closed' | 'unknown' | 'silent' | 'refused' | 'wrong';
   readonly why: string;
@@ -34,13 +40,22 @@ export interface Trouble {
 
 export interface Answer {
   readonly topology: GetTopologyResponse;
-  /** A server without an audit log has none. */
+  /**
+   * The public keys of the server's audit logs. Null if it has no audit log, or they could not be
+   * fetched.
+   */
   readonly logKeys: readonly string[] | null;
-  /** The server's clock is ahead of this machine's by at least this much, or behind if negative. */
+  /**
+   * The least amount by which the server's clock is ahead of this machine's, or behind if negative.
+   * 0 if no difference is detectable.
+   */
   readonly aheadMs: number;
 }
 
-/** A visit tells what was found at the two ports of a server. */
+/**
+ * The result of inspecting a server's client port (`users`) and peer port (`peers`, which is null
+ * if it has no problem).
+ */
 export interface Visit {
   readonly row: NamedServer;
   readonly users: Answer | Trouble;
@@ -48,8 +63,9 @@ export interface Visit {
 }
 
 /**
- * Looks at a server with the credentials of server `self`, which need not run. No hello is said at
- * the peers' port, so nobody takes the visitor for that server's process.
+ * Checks that both ports of a server are reachable, and fetches its topology. It uses the
+ * credentials of server `self`, which need not be running. It sends no peer handshake, so it isn't
+ * mistaken for that server's process.
  */
 export async function visit(row: NamedServer, self: number, tls: ServerTls | null): Promise<Visit> {
   const at = async <T>(address: string, use: (socket: Socket) => T | Promise<T>) => {
@@ -93,7 +109,8 @@ async function ask(socket: Socket, self: number): Promise<Answer> {
   session.on('error', () => {});
   try {
     const { message: topology, aheadMs } = await call(session, Cluster.method.getTopology);
-    // A server that has yet to be added would be refused, and that would go into the access log.
+    // A server that is not yet a member would be refused, which would be recorded in the access
+    // log.
     const isMember = topology.servers.some(({ id }) => id === self);
     const keys = isMember ? await call(session, Audit.method.getAuditKeys).catch(() => null) : null;
     return { topology, logKeys: keys?.message.logKeys ?? null, aheadMs };
@@ -103,8 +120,8 @@ async function ask(socket: Socket, self: number): Promise<Answer> {
 }
 
 /**
- * Makes a call with an empty request. A channel of grpc-js would hide why a connection has failed,
- * and would go to a proxy that the environment names.
+ * Makes a unary gRPC call with an empty request, and estimates the server's clock offset. It avoids
+ * grpc-js, which would hide why a connection failed, and would use a proxy set in the environment.
  */
 async function call<Output extends DescMessage>(
   session: ClientHttp2Session,

@@ -11,11 +11,12 @@ import { Server, type ServerOptions } from '../../core/server/server.ts';
 import { FrameDecoder } from '../peers/decode-frame.ts';
 import { encodeFrame } from '../peers/encode-frame.ts';
 
-// V8 interprets a function for its first few hundred calls, and at everyday rates those take seconds.
-// So a server that waits for its first request books transfers in a cluster that exists in its memory alone.
+// JIT warm-up. V8 interprets a function for its first few hundred calls, which take seconds at
+// everyday rates. So while a server waits for its first request, it books transfers in a scratch
+// cluster in memory.
 
 export const WARM_UP_TRANSFERS = 600;
-/** The warm-up is given up if a request has no answer after so many ticks. */
+/** Number of ticks without a response after which the JIT warm-up is abandoned. */
 const TICKS_MAX = 1_000;
 const ACCOUNTS = 16;
 const LEDGER = 1;
@@ -46,7 +47,10 @@ const OPTIONS: Omit<ServerOptions, 'self' | 'zone'> = {
   residentTransfersMax: 4 * WARM_UP_TRANSFERS,
 };
 
-/** Gives the number of transfers that were booked. The thread's other work goes on meanwhile. */
+/**
+ * Books transfers in an in-memory cluster while `isWanted` returns true, so that V8 compiles the
+ * hot paths. It yields to the event loop between ticks. Resolves to the number of transfers booked.
+ */
 export async function warmUp(isWanted: () => boolean): Promise<number> {
   const cluster = new ScratchCluster();
   const accounts = new Uint32Array(ACCOUNTS * RECORD_WORDS);
@@ -88,10 +92,13 @@ function transferOf(number: number): Uint32Array {
   return record;
 }
 
-/** Servers that have no file, socket or timer, and a clock of their own. */
+/**
+ * A cluster of 2 server cores for the JIT warm-up, with a virtual clock and no files, sockets or
+ * timers.
+ */
 class ScratchCluster {
   readonly servers: readonly Server[];
-  /** Messages and completions of the disks wait here. */
+  /** Message deliveries and disk completions that are waiting to run. */
   #inputs: (() => void)[] = [];
   #nowMs = 0;
 
@@ -101,7 +108,7 @@ class ScratchCluster {
     );
   }
 
-  /** Lets a tick's time pass, and works until nothing is under way. */
+  /** Advances the clock by one tick, and runs the servers until no input is left. */
   run(): void {
     this.#nowMs += OPTIONS.tickMs;
     for (const server of this.servers) server.tick();
@@ -149,7 +156,10 @@ class ScratchCluster {
   }
 }
 
-/** Books that never finish a commit, so that all rows stay in memory and none is ever read. */
+/**
+ * Returns a stub of a unit's SQLite books that never completes a commit, so that all rows stay in
+ * memory and none is read from it.
+ */
 function emptyBooks(unit: number): Books {
   const books: Partial<Books> = {
     load: () => emptyImage(unit),

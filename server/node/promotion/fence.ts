@@ -11,7 +11,9 @@ import { NOT_SIGNED, NOTED, OTHER } from './herald.ts';
 import { findNotice, isOwnNotice } from './notice.ts';
 import { tell } from './tell.ts';
 
-/** A superseded server tries for this long to tell its peers, before it exits. */
+/**
+ * How long a superseded server tries to forward the promotion notice to its peers before it exits.
+ */
 const PASS_ON_MS_MAX = 1_500;
 
 export interface FenceOptions {
@@ -22,11 +24,18 @@ export interface FenceOptions {
   readonly formers: () => readonly Former[];
   readonly keyGeneration: () => number;
   readonly peerAddresses: () => readonly string[];
-  /** The server must book nothing from now on, and exit with the error once that is there. */
+  /**
+   * Called when this server's cluster is superseded. The server must stop booking at once, and exit
+   * with the error that `ending` resolves to.
+   */
   readonly onSuperseded: (ending: Promise<EvenkeelError>) => void;
 }
 
-/** Stops this server once its cluster has a successor, and answers the servers of former clusters. */
+/**
+ * Fencing after a disaster promotion, in which a surviving server founds a successor cluster. In
+ * the old cluster, it stops this server on a valid notice. In the successor, it sends that notice
+ * to old servers that connect.
+ */
 export class Fence {
   readonly #options: FenceOptions;
   #notice: string | null = null;
@@ -36,7 +45,11 @@ export class Fence {
     this.#options = options;
   }
 
-  /** Gives the text with which a hello is turned away, or null if no promotion concerns it. */
+  /**
+   * Returns the text with which to end a peer's handshake, if that delivers a promotion notice or
+   * comes from a superseded cluster. Returns null for any other. A valid notice about this cluster
+   * also stops this server.
+   */
   answer({ clusterId, notice }: Hello): string | null {
     const { config, formers } = this.#options;
     if (notice !== undefined) {
@@ -50,7 +63,10 @@ export class Fence {
     return known && `superseded: the caller's cluster has a successor; stop the caller (${known})`;
   }
 
-  /** Takes what another server has said. The result is true if that supersedes this one. */
+  /**
+   * Searches text from another server for a validly signed notice that this cluster is superseded.
+   * If there is one, it stops this server and returns true.
+   */
   hear(text: string): boolean {
     const { config, log } = this.#options;
     const notice = findNotice(text);
@@ -66,7 +82,10 @@ export class Fence {
     return true;
   }
 
-  /** Ends this server for good. `notice` is a checked notice, or the cause in words. */
+  /**
+   * Stops this server for good: marks its data folder as superseded, and forwards the notice to its
+   * peers. `notice` is a verified promotion notice, or a description of another cause.
+   */
   supersede(notice: string): void {
     const { folder, tls, log, peerAddresses, onSuperseded } = this.#options;
     if (this.#notice !== null) return;
@@ -79,7 +98,10 @@ export class Fence {
     onSuperseded(passOn(notice, folder.path, peerAddresses(), tls));
   }
 
-  /** The file is read now, since lines may have been added while the server ran. */
+  /**
+   * Whether a promotion notice is signed with this cluster's audit secret. It rereads the secret
+   * file, because keys may have been added since the start.
+   */
   #isSigned(notice: string): boolean {
     const { config, keyGeneration } = this.#options;
     const { secretFile } = config.audit;
@@ -94,7 +116,10 @@ export class Fence {
   }
 }
 
-/** Throws `superseded` if the server's folder is marked so, after telling its peers once more. */
+/**
+ * Throws `superseded` if the data folder is marked as belonging to a cluster that has a successor.
+ * It first forwards the promotion notice to the peers again.
+ */
 export async function refuseIfSuperseded(
   config: ServerConfig,
   tls: ServerTls | null,
@@ -107,7 +132,10 @@ export async function refuseIfSuperseded(
   throw await passOn(notice, config.dataDir, peers, tls);
 }
 
-/** Some peers may have no line to the successor. */
+/**
+ * Forwards a promotion notice to this server's peers, because some may not reach the successor
+ * cluster. Resolves to the error to exit with.
+ */
 async function passOn(
   notice: string,
   folder: string,

@@ -17,7 +17,7 @@ const FORMER = {
   notice: makeNotice({ formerId, successorId, atMs: 0 }, null),
 };
 
-/** Looks every 5 s for ten minutes. */
+/** Polls every 5 s for 10 minutes. */
 async function tenMinutesFrom(fromMs: number): Promise<[Record<string, number>, string[]]> {
   const calls: Record<string, number> = {};
   const lines: string[] = [];
@@ -35,7 +35,7 @@ async function tenMinutesFrom(fromMs: number): Promise<[Record<string, number>, 
   return [calls, lines];
 }
 
-test('former addresses are called until they confirm, less often later, and quietly', async () => {
+test("a predecessor cluster's addresses are called until they confirm, less often later, and quietly", async () => {
   expect(await tenMinutesFrom(0)).toEqual([
     { stops: 1, away: 120, older: 2, stranger: 2 },
     ['info stops', 'warn older'],

@@ -3,25 +3,40 @@ import type { Former } from '../../core/registry/former.ts';
 import { findNotice } from './notice.ts';
 
 const DAY_MS = 86_400_000;
-/** Former addresses are called at every look during the first day, and later once a minute. */
+/**
+ * The period after a disaster promotion in which an unreachable old server is called at every poll.
+ * Afterwards it is called once a minute.
+ */
 const EAGER_MS = DAY_MS;
 const LATER_PAUSE_MS = 60_000;
-/** After this time a former server learns of its successor only by calling it. */
+/**
+ * How long after a disaster promotion the old servers are notified. Afterwards one learns of the
+ * successor only by connecting to it.
+ */
 const TELLING_MS_MAX = 90 * DAY_MS;
-/** The back-off after a server rejects the notice. */
+/** Backoff after a server has rejected the promotion notice. */
 const REFUSED_PAUSE_MS = 300_000;
 
-/** A server that has stopped for a notice answers with this. */
+/** The response of a server that accepts a promotion notice, and stops. */
 export const NOTED = 'noted: this server is superseded, and stops';
 
-/** Gives the answer at the address, or null if there is none. */
+/**
+ * Delivers a promotion notice to a peer address. Resolves to the response's text, or null if no
+ * connection was made.
+ */
 type Tell = (address: string, notice: string) => Promise<string | null>;
 
-/** Tells the servers of former clusters that they are superseded, until each has confirmed it. */
+/**
+ * Notifies the servers of predecessor clusters that a disaster promotion has superseded them, and
+ * retries until each has confirmed.
+ */
 export class Herald {
   readonly #tell: Tell;
   readonly #log: LogLine;
-  /** The keys name a cluster and an address. A call under way, or a confirmation, makes it Infinity. */
+  /**
+   * Time of the next attempt, by "<cluster id> <address>". Infinity while a call is in progress,
+   * and once the server has confirmed.
+   */
   readonly #dueMs = new Map<string, number>();
   readonly #warned = new Set<string>();
 
@@ -30,7 +45,10 @@ export class Herald {
     this.#log = log;
   }
 
-  /** Call this every few seconds. `inUse` are the peer addresses of the present members. */
+  /**
+   * Sends the promotion notices that are due. Call it every few seconds. `inUse` are the current
+   * members' peer addresses, which are skipped.
+   */
   look(formers: readonly Former[], inUse: readonly string[], nowMs: number): void {
     for (const { clusterId, notice, peerAddresses } of formers) {
       const ageMs = nowMs - (findNotice(notice)?.atMs ?? 0);
@@ -55,11 +73,14 @@ export class Herald {
   }
 }
 
-/** A server of another cluster than the notice's answers with this. */
+/** The response to a promotion notice that is about another cluster than the receiver's. */
 export const OTHER = 'ignored: the notice is about another cluster';
 export const NOT_SIGNED = "ignored: the notice is not signed with this cluster's current secret";
 
-/** Anything else may be a server that is just starting. Older releases take the hello for a peer's. */
+/**
+ * Whether a response to a promotion notice is a running server's rejection. Anything else may come
+ * from one that is just starting. Older releases reject the notice as an unknown peer's handshake.
+ */
 function isFromServer(answer: string): boolean {
   return /^(ignored|unknown server|other cluster): /.test(answer);
 }

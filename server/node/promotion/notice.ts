@@ -1,7 +1,10 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { AuditKeys } from '../../audit/signing/keys.ts';
 
-/** What the servers of a former cluster are told. */
+/**
+ * The notice that a disaster promotion has replaced cluster `formerId` with `successorId`. It makes
+ * the old cluster's servers stop.
+ */
 export interface Notice {
   readonly formerId: string;
   readonly successorId: string;
@@ -9,15 +12,18 @@ export interface Notice {
   readonly atMs: number;
 }
 
-/** A notice is signed with each of this many newest secrets, and must fit into a peer's refusal. */
+/**
+ * Maximum signatures on a promotion notice, one for each of the newest audit secrets. The notice
+ * must fit into a refusal's text.
+ */
 const SIGNATURES_MAX = 8;
 const SIGNATURE_BYTES = 16;
 const NOTICE =
   /superseded\/1\/([0-9a-f]{32})\/([0-9a-f]{32})\/(\d{1,15})((?:\/\d{1,6}-[0-9a-f]{32}){0,8})/;
 
 /**
- * Makes `Former.notice`. `keys` are those of the former cluster. If that had no secret, the notice
- * has no signature and stops no server.
+ * Encodes and signs a promotion notice with the superseded cluster's audit keys. If `keys` is null,
+ * the notice is unsigned and stops no server.
  */
 export function makeNotice(notice: Notice, keys: AuditKeys | null): string {
   const body = bodyOf(notice);
@@ -28,7 +34,7 @@ export function makeNotice(notice: Notice, keys: AuditKeys | null): string {
   return body + signatures.join('');
 }
 
-/** Finds a notice within a text, without checking its signatures. */
+/** Extracts a promotion notice from a text without verifying its signatures, or returns null. */
 export function findNotice(text: string): (Notice & { readonly text: string }) | null {
   const found = NOTICE.exec(text);
   if (found === null) return null;
@@ -36,8 +42,8 @@ export function findNotice(text: string): (Notice & { readonly text: string }) |
 }
 
 /**
- * True if the notice is about this cluster and signed with its secret. Secrets before
- * `generationInUse` don't count, since they may have been replaced because of a leak.
+ * Whether `text` has a promotion notice about this cluster, signed with its audit secret. Secrets
+ * older than `generationInUse` don't count, because they may have been replaced after a leak.
  */
 export function isOwnNotice(
   text: string,

@@ -6,7 +6,10 @@ import { encodeHello } from '../peers/handshake.ts';
 import { OutgoingCall } from '../peers/outgoing-call.ts';
 import { probe } from '../peers/probe.ts';
 
-/** No server has this id, so a release that knows no notices refuses the hello. */
+/**
+ * The handshake fields of a connection that only delivers a promotion notice. They match no server,
+ * so a release that doesn't know notices refuses it.
+ */
 const NOBODY = {
   clusterId: '',
   serverId: 0,
@@ -20,8 +23,9 @@ const NOBODY = {
 } as const;
 
 /**
- * Takes a notice to a peer address, and gives the text of the answer, or null if no connection was
- * made. Whoever listens there may have it: a notice is no secret, and its signature is its proof.
+ * Delivers a promotion notice to a peer address. Resolves to the text of the response or error, or
+ * null if no TCP connection was made. The receiver's identity isn't checked, because a notice is
+ * not secret, and its signature is its proof.
  */
 export async function tell(
   address: string,

@@ -3,7 +3,10 @@ import type { PromotionSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Server } from '../../core/server/server.ts';
 import { holdersOf, isRemote } from '../../core/topology.ts';
 
-/** Gives what GetTopology tells of promotions. It is absent until the server has the registry. */
+/**
+ * Returns the part of GetTopology's response about disaster promotion: candidate servers, this
+ * server's readiness and predecessor clusters. Undefined until the server has the cluster registry.
+ */
 export function promotionView({
   registry: { topology, formers },
   promotability,

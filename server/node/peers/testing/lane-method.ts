@@ -1,7 +1,10 @@
 import type { MethodDefinition } from '@grpc/grpc-js';
 import { LANE_PATH } from '../grpc-carrier.ts';
 
-/** Servers of 0.1.0 speak lanes through grpc-js, so tests play the other end with it. */
+/**
+ * The grpc-js definition of a peer stream. Servers of release 0.1.0 use grpc-js, so tests play the
+ * other end with it.
+ */
 export const LANE_METHOD: MethodDefinition<Uint8Array, Uint8Array> = {
   path: LANE_PATH,
   requestStream: true,
