@@ -1,26 +1,31 @@
 /*
- * The arbiter of two cities (server/core/arbiter/, server/core/replication/commit-rule.ts, and
- * `committable` in consensus/replication.ts). formal/check runs this model.
+ * Models the arbiter, the tie-breaker between two cities (server/core/arbiter/,
+ * server/core/replication/commit-rule.ts, and `committable` in consensus/replication.ts). formal/check runs
+ * this model.
  *
- * The first city waives the rule of two cities, takes it up again and may drop the arbiter, while the
- * far server may be stopped and promoted at any time. Once a promotion is called lossless, the far
- * server must have every commit, now and later. So there is never a second bank either.
+ * The first city waives the rule that a commit needs two cities, restores it, and may remove the arbiter.
+ * Meanwhile the far server, in the second city, may be stopped and promoted at any time. Invariant: once a
+ * promotion is reported as lossless, the far server has every commit, now and later. That also rules out
+ * split brain.
  *
- * There are no timers: any step may come at any time. Leaders have no state of their own, and may act
- * on anything that was ever true, as one does that was deposed long ago or whose request comes late.
- * Raft is taken for granted. An entry that is dropped has no effect, and one that is committed late
- * could as well have been proposed late, so a leader appends and commits in one step.
+ * There are no timers: any step may come at any time. Leaders have no state of their own, and may act on
+ * anything that was ever true, like a leader that was deposed long ago or whose request arrives late. Raft is
+ * assumed to be correct. A dropped entry has no effect, and an entry that is committed late could as well
+ * have been proposed late, so a leader appends and commits in one step.
  *
- * Sizes: GROUPS counts the registry's group and the units, and RECORDS bounds the bucket. Each BUG_*
- * plants one bug.
+ * Sizes: GROUPS counts the Raft groups (the registry and the units), and RECORDS bounds the records in the
+ * arbiter's bucket. Each BUG_* plants one bug.
  */
 #define REGISTRY 0
 #define BIT(n) (1 << (n))
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
-/* The first waiver of the next generation is above all records. */
+/*
+ * The waiver number that all groups commit when the arbiter is removed. It is above every record's number, so
+ * it fences off all old waivers.
+ */
 #define FLOOR (RECORDS + 1)
 
-/* What a record says. Nothing follows `promoted`, so a flag stands for that. */
+/* The kinds of record in the bucket. No record follows `promoted`, so the flag `isClaimed` stands for it. */
 #define BOTH 1
 #define ALONE 2
 
@@ -29,7 +34,7 @@
 #define TWO_CITIES 1
 #define WAIVED 2
 
-/* The layout in the registry. */
+/* The registry's setting for the arbiter and for what commits must survive. */
 #define WITH_ARBITER 0
 #define LEAVING 1
 #define SURVIVE_ZONE 2
@@ -39,22 +44,25 @@ typedef Group {
   byte rule, waiver;       /* the committed membership */
   bool tookUp;             /* TWO_CITIES was committed with the newest record's number */
   byte farWaiver;          /* 1 + the waiver, if the far server's last membership has TWO_CITIES */
-  bool isFarBehind         /* the far server lacks a commit */
+  bool isFarBehind         /* the far server is missing a commit */
 };
 #define G group[g]
 
 Group group[GROUPS];
 byte says[RECORDS + 1], newest;
-/* For each rule, the set of waivers with which the registry's group has committed it. */
+/* For each commit rule, the bit set of waiver numbers with which the registry's group has committed it. */
 byte offered[3];
 byte layout, farLayout;
-/* The far server was stopped and promoted, and its report says that nothing is lost. */
+/*
+ * isLossless: the far server was stopped and promoted, and its report says that nothing is lost. isClaimed:
+ * it has created the record `promoted`.
+ */
 bool isLossless, isClaimed;
 hidden byte i, holds;
 
 #define FOR_ALL(condition) holds = true; for (i : 0 .. GROUPS - 1) { holds = holds && (condition) }; skip
 
-/* ---- The bucket: a create succeeds only for a writer that has read the newest record ---- */
+/* ---- The bucket, a compare-and-swap: a create succeeds only for a writer that has read the newest record ---- */
 
 #define MAY_CREATE (newest < RECORDS && !isClaimed)
 inline create(statement) {
@@ -65,7 +73,7 @@ inline create(statement) {
 
 /* ---- The leader of group g, whose log ends with a membership of `rule` and `waiver` ---- */
 
-/* Chooses what the leader believes the group should have. */
+/* Chooses the commit rule and waiver number that the leader believes its group should have. */
 inline learn() {
   if
   /* The registry's leader has read some record, which need not be the newest (`Arbiter.#nextRule`). */
@@ -94,7 +102,7 @@ inline learn() {
 #define MAY_WAIVE (wantedRule == WAIVED && wantedWaiver > waiver)
 #endif
 
-/* `nextRule` makes the changes that are no waivers. */
+/* Whether `nextRule` may make a change other than a waiver. */
 #define MAY_CHANGE (wantedWaiver == waiver || (wantedWaiver > waiver && (wantedRule != WAIVED || layout >= LEAVING)))
 inline change() {
   waiver = wantedWaiver;
@@ -106,7 +114,7 @@ inline change() {
   takesUp = rule == TWO_CITIES && waiver == newest
 }
 
-/* Commits all that the leader has appended, with transfers among it, if the rule allows that. */
+/* Commits all that the leader has appended, including transfers, if the commit rule allows that. */
 inline commit() {
   if
   :: withFar || rule == WAIVED || (rule != TWO_CITIES && G.rule != TWO_CITIES) ->
@@ -115,7 +123,7 @@ inline commit() {
      :: g == REGISTRY -> layout = MAX(layout, revision); offered[rule] = offered[rule] | BIT(waiver)
      :: else
      fi;
-     /* The successor has nothing that came after its promotion. */
+     /* A promoted server receives no commit that comes after its promotion. */
      G.isFarBehind = !withFar || isLossless;
      if :: withFar -> G.farWaiver = (rule == TWO_CITIES -> waiver + 1 : 0) :: else fi;
      if :: withFar && g == REGISTRY -> farLayout = layout :: else fi
@@ -154,7 +162,7 @@ end:
              :: MAY_CHANGE -> change()
              :: else -> goto done
              fi
-          /* An operator drops the arbiter, which takes effect once no old waiver can be used. */
+          /* An operator removes the arbiter, which takes effect once no old waiver can be used. */
           :: g == REGISTRY && layout == WITH_ARBITER -> revision = LEAVING
           :: g == REGISTRY && layout == LEAVING ->
              select(revision : SURVIVE_ZONE .. SURVIVE_CITY);
@@ -172,12 +180,12 @@ end:
           fi;
           d_step { commit() }
 
-       /* claim.ts */
+       /* The far server is promoted by creating the record that follows `both` (claim.ts). */
        :: farLayout <= LEAVING && says[newest] == BOTH -> isClaimed = true; isLossless = true
 #ifdef BUG_BUCKET_CREATES_TWICE
        :: farLayout <= LEAVING && newest > 0 && says[newest - 1] == BOTH -> isLossless = true
 #endif
-       /* A survivor that knows of no arbiter goes by its memberships (`hasEveryCommit`). */
+       /* A survivor that knows of no arbiter decides from its memberships (`hasEveryCommit`). */
        :: d_step {
             farLayout > LEAVING ->
 #ifdef BUG_WAIVERS_NOT_COMPARED

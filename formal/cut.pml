@@ -1,25 +1,29 @@
 /*
- * The cut of a promotion (ledger/promotion/, server/core/promotion/cut.ts), and the hold that keeps
- * the far server's books behind it (server/core/promotion/hold.ts). formal/check runs this model.
+ * Models the consistent cut of a disaster promotion (ledger/promotion/, server/core/promotion/cut.ts), and
+ * the hold on write-backs that keeps the remote server's SQLite books behind that cut
+ * (server/core/promotion/hold.ts). formal/check runs this model.
  *
- * Units stand in a ring, and each opens crossings to the next. The survivor has a prefix of each
- * unit's committed log, which may be followed by entries of a deposed leader. In every reachable
- * state the model promotes the survivor and lets the successor finish its open crossings. Each
- * transfer must then be booked in all units of its route or in none, and the same must hold of the
- * units' seals.
+ * The units form a ring, and each opens cross-unit transfers (crossings) to the next. The surviving server
+ * has a prefix of each unit's committed log, which may be followed by entries of a deposed leader. In every
+ * reachable state the model promotes the survivor, and lets the successor cluster finish its open crossings.
+ * Invariant: each transfer is then booked in all units of its route or in none. The units' epoch seals
+ * (snapshots) must meet the same condition.
  *
- * Balances are left out: an entry says itself whether the rules of money accept it. A refusal acts
- * on a channel as giving way does. Amounts, and parts of spread accounts, are left to the simulator.
+ * Balances are left out: each entry carries the outcome of the balance checks. A refusal has the same effect
+ * on the protocol's state as GIVES_WAY. Amounts, and parts of spread accounts, are left to the simulator.
  *
- * Sizes: UNITS is 2 or 3, ENTRIES bounds the entries of all logs, DEPOSED those of deposed leaders,
- * and FOLDS the folds. To keep the search small, a run has either folds or seals. Each BUG_* plants
- * one bug.
+ * Sizes: UNITS is 2 or 3. ENTRIES bounds the entries of all logs, DEPOSED the entries of deposed leaders, and
+ * BATCHES the write batches. To keep the search small, a run has either write batches or seals. Each BUG_*
+ * plants one bug.
  */
 #define NEXT(u) (((u) + 1) % UNITS)
 #define PREVIOUS(u) (((u) + UNITS - 1) % UNITS)
 #define BIT(n) (1 << (n))
 
-/* Transfer 1 visits all units, so with three it is a chain. 2 and 3 go to their home's neighbour. */
+/*
+ * Transfer 1 visits all units, so with 3 units it is a chain. Transfers 2 and 3 go from their originating
+ * (home) unit to the next.
+ */
 #define TRANSFERS 3
 #define HOME(t) ((t) == 3 -> 1 : 0)
 #define LAST(t) ((t) == 1 -> UNITS - 1 : NEXT(HOME(t)))
@@ -31,7 +35,10 @@
 #define COMPLETE 2
 #define SEAL 3
 
-/* Statuses. A Decide that is UNDECIDED (`in_flight`) leaves no decision, and is asked again. */
+/*
+ * The outcomes of a Decide. UNDECIDED (`in_flight`) records no decision, and the request is sent again.
+ * GIVES_WAY aborts the crossing, whose transfer may be retried under a new sequence number.
+ */
 #define UNDECIDED 0
 #define CREATED 1
 #define GIVES_WAY 2
@@ -47,18 +54,21 @@ typedef Entry {
   unsigned epoch : 1
 };
 
-/* Arrays are by sequence, which is 1 or 2. */
+/* One unit's crossings and bookings. Arrays are indexed by a crossing's sequence number, which is 1 or 2. */
 typedef Ledger {
-  byte last;       /* as home: the last sequence given out, */
-  byte open[3];    /* the transfer of each open crossing, */
-  byte asked[3];   /* and the previous unit's sequence that waits for it */
-  byte forgotten;  /* as far unit */
+  byte last;       /* as originating unit: the last sequence number assigned */
+  byte open[3];    /* the transfer of each open crossing */
+  byte asked[3];   /* for each open crossing of a chain, the previous unit's crossing that waits for it */
+  byte forgotten;  /* as deciding unit: decisions up to this sequence number are discarded */
   byte decided[3];
   byte booked      /* a set of transfers */
 };
 #define FINISHED(s) (s.open[1] -> 0 : (s.open[2] -> 1 : s.last))
 
-/* There is one seal, which ends epoch 0. */
+/*
+ * A unit's state machine. The model has a single seal, which ends epoch 0. `untraced` is set once an entry
+ * depends on another unit in a way that sequence numbers don't show.
+ */
 typedef Machine { Ledger current; Ledger sealed; byte epoch; byte untraced };
 
 typedef Unit {
@@ -77,19 +87,19 @@ typedef Unit {
   Machine deposed; /* has applied that log */
   byte lastGot;    /* the last sequence among the committed entries */
 
-  /* The index of the survivor's books, and that of a fold which waits. */
-  byte books, fold;
-  bool isInRound   /* the round began after the fold was taken */
+  /* The log index of the survivor's SQLite books, and the index of a held write batch, or 0. */
+  byte books, batch;
+  bool isInRound   /* the round began after the batch was taken */
 };
 #define ASK(sequence, finished, epoch) BIT(((sequence) - 1) * 4 + (finished) * 2 + (epoch))
 #define ANSWER(sequence, epoch) BIT(((sequence) - 1) * 2 + (epoch))
 
 Unit unit[UNITS];
 Entry entry;
-byte entries, deposedEntries, folds;
+byte entries, deposedEntries, batches;
 bool hasRound;
 
-/* These live within one step, and are no part of the state. */
+/* Scratch variables, which live within one step and are not part of the model's state. */
 hidden Machine replay[UNITS];
 hidden byte at[UNITS], certain[UNITS];
 hidden byte v, q, t, pass, isMoving, isSafe, isFitting, hasAllCommits;
@@ -138,13 +148,16 @@ inline apply(m, u, e) {
 
 /* ---- The running cluster ---- */
 
-/* Chooses an entry that a leader with machine m may propose. It asks only about committed sequences. */
+/*
+ * Chooses an entry that a leader with state machine m may propose. A Complete names only sequence numbers up
+ * to lastCommitted.
+ */
 inline propose(m, u, lastCommitted) {
   if
   :: m.current.last < 2 ->
      entry.kind = PREPARE;
      select(n : 1 .. TRANSFERS); entry.transfer = n;
-     /* A transfer that gave way comes again under a new sequence. */
+     /* A transfer whose crossing was aborted is retried under a new sequence number. */
      isValid = HOME(n) == u && !(m.current.booked & BIT(n)) && m.current.open[1] != n
   :: unit[PREVIOUS(u)].asks ->
      entry.kind = DECIDE;
@@ -158,7 +171,7 @@ inline propose(m, u, lastCommitted) {
         :: LAST(entry.transfer) == u && !(m.current.booked & BIT(entry.transfer)) -> entry.status = CREATED
         :: LAST(entry.transfer) != u && m.current.last < 2 -> entry.status = OPENED
         :: entry.status = GIVES_WAY
-        :: FOLDS > 0 -> entry.status = UNDECIDED
+        :: BATCHES > 0 -> entry.status = UNDECIDED
         fi
      :: else
      fi
@@ -168,7 +181,7 @@ inline propose(m, u, lastCommitted) {
      entry.sequence = n / 2 + 1; entry.epoch = n % 2;
      entry.status = unit[NEXT(u)].answered[entry.sequence];
      isValid = (unit[NEXT(u)].answers & BIT(n)) && entry.sequence <= lastCommitted
-  :: !m.epoch && FOLDS == 0 -> entry.kind = SEAL; entry.epoch = 1; isValid = true
+  :: !m.epoch && BATCHES == 0 -> entry.kind = SEAL; entry.epoch = 1; isValid = true
   :: else
   fi
 }
@@ -212,7 +225,10 @@ inline load(index) {
   }
 }
 
-/* rests-on.ts: `other` is the state in which the other unit could have sent the message. */
+/*
+ * Sets isSafe if the other unit has all that ENTRY depends on (rests-on.ts). `other` is the state in which
+ * that unit could have sent the message.
+ */
 inline restsOn(other) {
   if
   :: ENTRY.kind == DECIDE ->
@@ -248,7 +264,10 @@ inline mayApply() {
 #endif
 }
 
-/* `resendFrom`, with a home unit's sequences for timestamps: all up to this one are certain. */
+/*
+ * The model's `resendFrom`, with an originating unit's sequence numbers in place of timestamps: the outcomes
+ * up to this number are certain to be kept.
+ */
 #ifdef BUG_RESEND_FORGETS_OPEN
 #define CERTAIN replay[v].current.last
 #else
@@ -278,7 +297,7 @@ inline findCut() {
   skip
 }
 
-/* halves.ts */
+/* Checks that no unit shows a step of a crossing whose preceding step is missing in the other (halves.ts). */
 #define HOMES replay[v].current
 #define FARS replay[NEXT(v)].current
 inline testChannels() {
@@ -293,7 +312,10 @@ inline testChannels() {
   skip
 }
 
-/* The successor finishes all open crossings. What no unit has decided yet gives way. */
+/*
+ * Lets the successor finish all open crossings, and asserts that each transfer is atomic. A crossing that no
+ * unit has decided yet is aborted.
+ */
 inline finishAndCheck() {
   testChannels();
   assert(isFitting);
@@ -346,26 +368,26 @@ inline promote() {
   skip
 }
 
-/* ---- The hold ---- */
+/* ---- The hold on write-backs ---- */
 
-inline release(u) { unit[u].books = unit[u].fold; unit[u].fold = 0; unit[u].isInRound = false }
+inline release(u) { unit[u].books = unit[u].batch; unit[u].batch = 0; unit[u].isInRound = false }
 
 /*
- * A round waits until the survivor's logs hold all that was committed when it began. An entry here
- * arrives at once or never, so only the rounds that will end are begun.
+ * Begins a round, which waits until the survivor's logs hold all that was committed when it began. In the
+ * model an entry arrives at once or never, so only rounds that will end are begun.
  */
 inline beginRound() {
   testAllCommits();
   hasRound = hasAllCommits;
-  for (v : 0 .. UNITS - 1) { unit[v].isInRound = hasRound && unit[v].fold > 0 };
+  for (v : 0 .. UNITS - 1) { unit[v].isInRound = hasRound && unit[v].batch > 0 };
   skip
 }
 
 inline endRound() {
   for (v : 0 .. UNITS - 1) {
     if
-#ifdef BUG_ROUND_BEFORE_FOLD
-    :: unit[v].fold -> release(v)
+#ifdef BUG_ROUND_BEFORE_BATCH
+    :: unit[v].batch -> release(v)
 #else
     :: unit[v].isInRound -> release(v)
 #endif
@@ -381,7 +403,7 @@ inline releaseIfFitting() {
 #ifndef BUG_UNTRACED_FITS
   for (v : 0 .. UNITS - 1) { isFitting = isFitting && !replay[v].untraced };
 #endif
-  for (v : 0 .. UNITS - 1) { if :: isFitting && unit[v].fold -> release(v) :: else fi };
+  for (v : 0 .. UNITS - 1) { if :: isFitting && unit[v].batch -> release(v) :: else fi };
   skip
 }
 
@@ -391,13 +413,13 @@ active proctype cluster() {
 end:
   do
   :: d_step { promote() }
-  :: d_step { !hasRound && FOLDS > 0 -> beginRound() }
+  :: d_step { !hasRound && BATCHES > 0 -> beginRound() }
   :: d_step { hasRound -> endRound() }
-  :: d_step { folds > 0 -> releaseIfFitting() }
+  :: d_step { batches > 0 -> releaseIfFitting() }
   :: atomic {
        select(u : 0 .. UNITS - 1);
        if
-       /* The leader commits an entry. Once one has missed the survivor, all later ones do. */
+       /* The leader commits an entry. Once the survivor has missed one, it misses all later ones. */
        :: entries < ENTRIES ->
           propose(unit[u].leader, u, 2);
           if
@@ -415,9 +437,9 @@ end:
        :: entries < ENTRIES && deposedEntries < DEPOSED ->
           propose(unit[u].deposed, u, unit[u].lastGot);
           d_step { if :: isValid -> appendAtSurvivor(u); entries++; deposedEntries++ :: else fi }
-       :: folds < FOLDS && !unit[u].fold && unit[u].got > unit[u].books -> unit[u].fold = unit[u].got; folds++
-#ifdef BUG_FOLD_PASSES_HOLD
-       :: unit[u].fold -> release(u)
+       :: batches < BATCHES && !unit[u].batch && unit[u].got > unit[u].books -> unit[u].batch = unit[u].got; batches++
+#ifdef BUG_BATCH_PASSES_HOLD
+       :: unit[u].batch -> release(u)
 #endif
        :: else
        fi;

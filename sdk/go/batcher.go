@@ -15,51 +15,55 @@ import (
 )
 
 const (
-	// So many batches may be without any answer. One counts as such for freshTime at most.
+	// freshMax is the number of slots for fresh batches, which have no response yet. A batch frees its slots
+	// with its first response, or after freshTime.
 	freshMax  = 2
 	freshTime = 50 * time.Millisecond
-	// A batch of this size takes all their places, unless it is full. Otherwise the first callers
-	// that come back from a large batch would each get a call of their own.
+	// largeBatch is the size from which a batch takes all slots, unless more transfers are still queued.
+	// Otherwise the first callers to return from a large batch would each get a call of their own.
 	largeBatch = 16
-	// Beyond this many batches, as while a unit is down, the rest of the oldest goes with the next.
+	// openMax limits the unfinished batches. At the limit, as while a unit is down, the oldest batch is
+	// cancelled and its unanswered transfers join the next.
 	openMax = 256
-	// A transfer takes its own size, and at most transferBytes more in a request.
+	// batchBytesMax is the size at which a batch is full. Each transfer counts as its encoded size plus
+	// transferBytes, an upper bound of its overhead in the request.
 	batchBytesMax = 768 << 10
 	transferBytes = 256
 )
 
-// batcher combines single transfers. One is sent at once unless earlier batches are unanswered, and
-// those that come meanwhile make the next. Each batch is a SubmitTransfers call with one bundle, whose
-// transfers the server books and answers apart.
+// batcher coalesces single transfers into batches. A transfer is sent at once unless earlier batches are
+// unanswered, and the transfers that arrive meanwhile form the next batch. Each batch is a SubmitTransfers
+// call with one `bundle` message, whose transfers the server books and answers independently.
 type batcher struct {
 	servers *servers
-	// mutex guards the fields below, and those of all entries and batches.
+	// mutex guards the fields below, and the fields of all entries and batches.
 	mutex sync.Mutex
 	queue []*entry
 	open  []*batch
 	fresh int
 }
 
+// entry is one caller's transfer, from its queueing until its result.
 type entry struct {
 	transfer *pb.Transfer
 	trace    string
 	bytes    int
 	// batch is nil while the entry is queued.
 	batch *batch
-	// mayBeDone tells that a former batch may have booked it.
+	// mayBeDone is true if an earlier batch may have booked the transfer.
 	mayBeDone bool
 	isDone    bool
 	done      chan struct{}
 	result    *pb.CreateTransferResult
 	err       error
-	// woken counts the callers of one answer who have yet to take their results.
+	// woken counts the callers that one response has woken, and that have yet to take their results.
 	woken *sync.WaitGroup
 }
 
 type batch struct {
-	// The server numbers these from 0 in each try.
+	// entries are the batch's transfers. Responses refer to them by index, counted from 0 in each attempt.
 	entries               []*entry
-	unanswered, places    int
+	unanswered, slots     int
 	isSent, wasUnanswered bool
 	last                  *failure
 	freshness             *time.Timer
@@ -126,29 +130,29 @@ func (b *batcher) flush() {
 			entries, bytes = append(entries, b.queue[0]), bytes+b.queue[0].bytes
 		}
 		made := b.start(entries, false)
-		if made.places = 1; len(entries) >= largeBatch && len(b.queue) == 0 {
-			made.places = freshMax
+		if made.slots = 1; len(entries) >= largeBatch && len(b.queue) == 0 {
+			made.slots = freshMax
 		}
-		b.fresh += made.places - 1
+		b.fresh += made.slots - 1
 		b.open = append(b.open, made)
 		made.freshness = time.AfterFunc(freshTime, func() {
 			b.mutex.Lock()
 			defer b.mutex.Unlock()
-			b.makeRoom(made)
+			b.freeSlots(made)
 		})
 	}
 }
 
-func (b *batcher) makeRoom(one *batch) {
+func (b *batcher) freeSlots(one *batch) {
 	if one.freshness != nil {
 		one.freshness.Stop()
 		one.freshness = nil
-		b.fresh -= one.places
+		b.fresh -= one.slots
 		b.flush()
 	}
 }
 
-// end stops a batch, and gives the transfers that still wait.
+// end stops a batch, and returns its unanswered transfers.
 func (b *batcher) end(one *batch) []*entry {
 	rest := one.waiting()
 	for _, e := range rest {
@@ -157,7 +161,7 @@ func (b *batcher) end(one *batch) []*entry {
 	one.stop()
 	one.entries = nil
 	b.open = slices.DeleteFunc(b.open, func(other *batch) bool { return other == one })
-	b.makeRoom(one)
+	b.freeSlots(one)
 	return rest
 }
 
@@ -165,7 +169,8 @@ func (one *batch) waiting() []*entry {
 	return slices.DeleteFunc(slices.Clone(one.entries), func(e *entry) bool { return e.isDone })
 }
 
-// start sends a batch. A half of a refused one waits for its turn, as other calls do.
+// start sends a batch in a new goroutine. isHalf marks one half of a refused batch, which waits for a slot of
+// the concurrency limit like any other call.
 func (b *batcher) start(entries []*entry, isHalf bool) *batch {
 	one := &batch{entries: entries, unanswered: len(entries)}
 	one.last = unsent(ErrUnavailable, "no server has answered in time")
@@ -175,8 +180,8 @@ func (b *batcher) start(entries []*entry, isHalf bool) *batch {
 	ctx, stop := context.WithCancel(metadata.AppendToOutgoingContext(b.servers.life, "evenkeel-drain", "1"))
 	one.stop = stop
 	go func() {
-		if isHalf && b.servers.takeTurn(ctx) {
-			defer b.servers.endTurn()
+		if isHalf && b.servers.acquireSlot(ctx) {
+			defer b.servers.releaseSlot()
 		}
 		f := b.servers.run(ctx, call{
 			method:     pb.Ledger_SubmitTransfers_FullMethodName,
@@ -191,7 +196,7 @@ func (b *batcher) start(entries []*entry, isHalf bool) *batch {
 		cause := context.Cause(b.servers.life)
 		sent := len(one.entries)
 		rest := b.end(one)
-		// A refusal may be for the sake of one transfer, so the batch is halved until that is alone.
+		// A single transfer may have caused the refusal, so bisect the batch until that transfer is alone.
 		if len(rest) > 0 && sent > 1 && (f.isRefusal() || f.code == ErrPermissionDenied) {
 			for half := range slices.Chunk(rest, (len(rest)+1)/2) {
 				b.start(half, true)
@@ -233,11 +238,11 @@ func (b *batcher) receive(one *batch, stream grpc.ClientStream) error {
 	if err := b.deliver(one, numbers, answer.Results, &woken); err != nil {
 		return err
 	}
-	// The callers run first, so that their next transfers share a batch.
+	// Let the callers run first, so that their next transfers share a batch.
 	woken.Wait()
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	b.makeRoom(one)
+	b.freeSlots(one)
 	return nil
 }
 

@@ -10,7 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// A caller may give up after its batch was refused, and before that is halved. No server can time this.
+// A caller may give up after its batch was refused, but before the batch is bisected. A test against a server
+// cannot hit that moment.
 func TestRefusalIsOnlyOfTransferSentAlone(t *testing.T) {
 	for size, expected := range map[int]error{1: ErrNothingDone, 2: ErrOutcomeUnknown} {
 		one := &batch{unanswered: size, isSent: true}

@@ -8,31 +8,32 @@ import (
 	"google.golang.org/grpc"
 )
 
-// stallTimeout ends a try of the service Ledger, whose server gives up after 10 s by itself.
+// stallTimeout limits one attempt at a call of the service Ledger. A server gives up after 10 s by itself.
 const stallTimeout = 15 * time.Second
 
-// call is a request that is tried at one server after the other.
+// call is a request that is tried at one server after another, with the callbacks that define it.
 type call struct {
 	method string
-	// request gives the message of the next try, which is about to be sent.
+	// request returns the message for the attempt that is about to be sent.
 	request func() any
 	receive func(grpc.ClientStream) error
-	// tryTimeout is 0 if a try may take as long as the call.
+	// tryTimeout limits one attempt. With 0, an attempt may take as long as the call.
 	tryTimeout time.Duration
-	// ended hears how each try has ended, with nil if well. It gives why another is needed, or nil.
-	// With wasServed the failures are counted anew.
+	// ended is called after each attempt, with nil for success. It returns the failure that requires another
+	// attempt, or nil if the call is complete. wasServed resets the failure count, and so the backoff.
 	ended func(*failure) (again *failure, wasServed bool)
-	// goesOn tells whether another try is made after this pause.
+	// goesOn reports whether to make another attempt after this pause.
 	goesOn func(pause time.Duration) bool
 }
 
-// run gives nil once a try has succeeded, and otherwise the last failure.
+// run makes attempts with failover and backoff. It returns nil once the call is complete, and otherwise the
+// last failure.
 func (s *servers) run(ctx context.Context, c call) *failure {
 	last := unsent(ErrUnavailable, "no server has answered in time")
 	order := s.route.order(batches.MatchString(c.method))
 	count, at := len(order), 0
 	var failures, strangers, tokenRefusals int
-	// A server has named these, which are asked before the next of the client's own.
+	// Addresses that a server has redirected to. They are tried before the next configured server.
 	var named []string
 	for ctx.Err() == nil {
 		address := order[at%count]
@@ -54,7 +55,7 @@ func (s *servers) run(ctx context.Context, c call) *failure {
 			strangers = 0
 		}
 		isFinal := f.isFinal() || strangers >= count
-		// A new token is tried at the same server, and then at each other, which may have newer keys.
+		// Try a new token at the same server, and then at each other server, which may have newer keys.
 		if f.code == ErrUnauthenticated && s.options.Token != nil {
 			if tokenRefusals++; tokenRefusals == 1 {
 				continue
@@ -115,7 +116,8 @@ func (s *servers) try(ctx context.Context, c call, address string, round int) *f
 	})
 }
 
-// pauseAfter gives none until all servers were asked. It is partly random, so that clients spread out.
+// pauseAfter returns the exponential backoff after a number of failures, with jitter. It is 0 until all count
+// servers were tried, unless an overloaded server has asked for a pause (pushback).
 func pauseAfter(failures, count int, pushback time.Duration) time.Duration {
 	longest := time.Duration(0)
 	if pushback > 0 {

@@ -18,23 +18,26 @@ import (
 )
 
 const (
-	// A connection takes 1,024 calls, and must have room for batches, watches and the probe.
+	// callsMax limits the concurrent calls. A connection allows 1,024, and the rest is left for batches, watches
+	// and the health probe.
 	callsMax = 512
-	// A try that is cut off would leave the outcome unknown, so none begins with less time.
+	// tryTimeMin is the least time that must be left for a retry, because an attempt that the deadline
+	// interrupts leaves the outcome unknown.
 	tryTimeMin = 100 * time.Millisecond
 )
 
 var (
 	reads   = regexp.MustCompile(`/(Get|List|Lookup|Preview|Query|Read|Resolve|WhoAmI)`)
 	batches = regexp.MustCompile(`Ledger/(Create|Submit)(Transfers|Accounts)$`)
-	// A second one of these would start another epoch, or make other keys.
+	// once matches the calls that are not idempotent: a repeat would start another epoch, or rotate the keys
+	// again.
 	once = regexp.MustCompile(`Audit/(Seal|RotateKeys)$`)
 )
 
-// Client is a client of one cluster, which all goroutines of a program should share. It retries each
-// call with the same ids until a server answers or the context ends.
+// Client is a client of one cluster, which all goroutines of a program should share. It retries each call
+// with the same ids until a server answers or the context ends.
 //
-// It is also a connection for the generated clients, such as pb.NewBankClient(client).
+// It also serves as the connection of generated clients, such as pb.NewBankClient(client).
 type Client struct {
 	servers *servers
 	batcher *batcher
@@ -43,13 +46,13 @@ type Client struct {
 	close   context.CancelCauseFunc
 }
 
-// New checks the options. The client connects with its first call.
+// New validates the options and returns a client, which connects on its first call.
 func New(options Options) (*Client, error) {
 	options, err := options.checked()
 	if err != nil {
 		return nil, err
 	}
-	s := &servers{options: options, clusterID: options.ClusterID, turns: make(chan struct{}, callsMax)}
+	s := &servers{options: options, clusterID: options.ClusterID, slots: make(chan struct{}, callsMax)}
 	s.route = newRoute(options.Groups, s.isServing)
 	s.newest, s.all = map[string]*connection{}, map[*connection]bool{}
 	c := &Client{servers: s, batcher: &batcher{servers: s}}
@@ -58,10 +61,11 @@ func New(options Options) (*Client, error) {
 	return c, nil
 }
 
-// Close ends the connections. Calls under way fail, so wait for them first.
+// Close closes the connections. Calls in progress fail, so wait for them first.
 func (c *Client) Close() { c.close(ErrClosed) }
 
-// Transfer books one transfer, in a batch with those of other goroutines. It succeeds or fails alone.
+// Transfer books one transfer, batched with the transfers of other goroutines. It succeeds or fails
+// independently of them.
 func (c *Client) Transfer(ctx context.Context, transfer Transfer) (result Result[pb.TransferStatus], err error) {
 	message, err := transfer.Message()
 	if err != nil {
@@ -79,7 +83,7 @@ func (c *Client) Transfer(ctx context.Context, transfer Transfer) (result Result
 	return transferResult(answer), nil
 }
 
-// CreateTransfers books up to 8,190 transfers in their order, such as a chain.
+// CreateTransfers books up to 8,190 transfers in the given order. Use it for a chain of linked transfers.
 func (c *Client) CreateTransfers(ctx context.Context, transfers ...Transfer) ([]Result[pb.TransferStatus], error) {
 	request := &pb.CreateTransfersRequest{}
 	for _, transfer := range transfers {
@@ -107,17 +111,18 @@ func (c *Client) CreateAccounts(ctx context.Context, accounts ...Account) ([]Res
 	return each(answer.GetResults(), accountResult), err
 }
 
-// Invoke makes a call of a generated client. It ignores gRPC's call options.
+// Invoke makes a unary call for a generated client, with retries and failover. It ignores gRPC's call
+// options.
 func (c *Client) Invoke(ctx context.Context, method string, request, response any, _ ...grpc.CallOption) error {
 	ctx, leave, err := c.enter(ctx)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	if !c.servers.takeTurn(ctx) {
+	if !c.servers.acquireSlot(ctx) {
 		return unsent(ErrOverloaded, "the time was over before its turn").toError(false, context.Cause(ctx))
 	}
-	defer c.servers.endTurn()
+	defer c.servers.releaseSlot()
 	if trace := c.servers.options.traceOf(ctx); trace != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "traceparent", trace)
 	}
@@ -154,12 +159,14 @@ func (c *Client) Invoke(ctx context.Context, method string, request, response an
 	return nil
 }
 
-// NewStream refuses the streams of the generated clients, which could not be resumed.
+// NewStream always fails, because a generated client's stream could not be resumed after a failover. Use
+// [Client.Transfer] or [Client.Watch].
 func (c *Client) NewStream(_ context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
 	return nil, invalid("%s is a stream; use Transfer or Watch", method)
 }
 
-// enter counts a call as pending until leave. Its context has a deadline, and ends with the client.
+// enter counts a call against MaxPending until leave is called. The returned context has a deadline, and is
+// cancelled when the client is closed.
 func (c *Client) enter(ctx context.Context) (_ context.Context, leave func(), err error) {
 	if cause := cmp.Or(context.Cause(c.servers.life), context.Cause(ctx)); cause != nil {
 		return nil, nil, unsent(ErrUnavailable, "its context had ended").toError(false, cause)

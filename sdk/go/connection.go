@@ -25,18 +25,19 @@ const (
 	notServing     = 2
 )
 
-// connection is a channel to one server, which lives until its first failure. It carries requests only
-// once the server has answered a probe, so a request that is given up before that was certainly not sent.
-// gRPC's keepalive needs 10 s to notice a frozen server, so the probe is repeated while calls wait.
+// connection is a gRPC channel to one server, which is discarded at its first failure. It carries requests
+// only once the server has answered a health probe, so a request that is abandoned before that was certainly
+// not sent. The probe is repeated as a keepalive while calls wait, because gRPC's own keepalive needs 10 s to
+// notice a frozen server.
 type connection struct {
 	servers *servers
 	address string
 	silence time.Duration
-	// life ends with the reason why the connection is closed.
+	// life is cancelled when the connection closes, with the reason as its cause.
 	life  context.Context
 	close context.CancelCauseFunc
 
-	// The next three are set before greeted is closed.
+	// greeted is closed once the first health probe has ended. channel, token and refusal are set before that.
 	greeted chan struct{}
 	channel *grpc.ClientConn
 	token   string
@@ -46,7 +47,7 @@ type connection struct {
 	users     atomic.Int64
 	messages  atomic.Int64
 	isRetired atomic.Bool
-	// health is the status in the last answer to a probe.
+	// health is the serving status in the latest response to a health probe.
 	health atomic.Int32
 }
 
@@ -126,7 +127,8 @@ func (c *connection) probe(timeout time.Duration) *failure {
 	})
 }
 
-// isUsable is false once the channel has lost its transport, for the next one might reach another server.
+// isUsable reports whether new calls may use the connection. It is false once the channel has lost its
+// transport, because a reconnect might reach another server.
 func (c *connection) isUsable() bool {
 	select {
 	case <-c.greeted:
@@ -138,7 +140,7 @@ func (c *connection) isUsable() bool {
 	return !c.isRetired.Load() && c.life.Err() == nil
 }
 
-// send makes one try, and lets receive take each answer. It gives nil if the call has ended well.
+// send makes one attempt, and lets receive read each response. It returns nil if the gRPC call succeeded.
 func (c *connection) send(
 	ctx context.Context, method string, request any, receive func(grpc.ClientStream) error,
 ) *failure {
@@ -150,7 +152,7 @@ func (c *connection) send(
 	if c.token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+strings.TrimSpace(c.token))
 	}
-	// On the wire, every call here is one request and any number of answers.
+	// On the wire, every call here is one request and any number of responses.
 	kind := &grpc.StreamDesc{ServerStreams: true}
 	var trailers metadata.MD
 	stream, err := c.channel.NewStream(ctx, kind, method, grpc.MaxCallRecvMsgSize(answerBytesMax))

@@ -19,10 +19,10 @@ type Code string
 func (c Code) Error() string { return string(c) }
 
 const (
-	// ErrOutcomeUnknown says that the request was sent, and may be booked now or later.
-	// Send it again with the same id.
+	// ErrOutcomeUnknown means that the request was sent, and may be booked now or later. Send it again with the
+	// same id.
 	ErrOutcomeUnknown Code = "outcome_unknown"
-	// ErrNothingDone matches all codes below: the call has changed nothing, and never will.
+	// ErrNothingDone matches every code except ErrOutcomeUnknown: the call has changed nothing, and never will.
 	ErrNothingDone Code = "nothing_done"
 
 	ErrInvalidArgument    Code = "invalid_argument"
@@ -41,10 +41,11 @@ const (
 	ErrClosed             Code = "closed"
 )
 
-// Error is the type of all errors of this package. One that a context has caused wraps its error.
+// Error is the type of all errors of this package. If a context has ended the call, it wraps the context's
+// error.
 type Error struct {
 	Code Code
-	// ServerCode is the server's own stable code, such as unknown_ledger, or "" if it gave none.
+	// ServerCode is the server's stable error code, such as unknown_ledger, or "" if it sent none.
 	ServerCode string
 	Message    string
 	cause      error
@@ -63,7 +64,7 @@ func invalid(format string, values ...any) error {
 	return &Error{Code: ErrInvalidArgument, Message: fmt.Sprintf(format, values...)}
 }
 
-// failure says why one try at one server has failed.
+// failure describes why one attempt at one server has failed.
 type failure struct {
 	code        Code
 	text        string
@@ -82,7 +83,8 @@ var codeOfStatus = map[codes.Code]Code{
 	codes.Unimplemented:      ErrUnimplemented,
 }
 
-// ownRefusal finds the code in the text, where alone servers of release 0.4.0 have it.
+// ownRefusal recognises an Evenkeel server's denial, as opposed to a proxy's, by the code in its text.
+// Servers of release 0.4.0 send no trailer with the code.
 var ownRefusal = regexp.MustCompile(`: (unauthenticated|token_expired|permission_denied): `)
 
 func unsent(code Code, text string) *failure {
@@ -108,7 +110,7 @@ func failureOf(address string, err error, trailers metadata.MD) *failure {
 	case codeOfStatus[ended.Code()] != "":
 		f.code = codeOfStatus[ended.Code()]
 	}
-	// A proxy turns a caller away before it passes anything on.
+	// A proxy that rejects a caller has forwarded nothing.
 	isOfProxy := f.isTurnedAway() && first(trailers, "evenkeel-code") == "" && !ownRefusal.MatchString(f.text)
 	isRefused := f.isRefusal() && first(trailers, "evenkeel-partly-done") == ""
 	f.nothingDone = isOfProxy || isRefused || unbegun != ""
@@ -134,15 +136,17 @@ func (f *failure) isTurnedAway() bool {
 	return f.code == ErrUnauthenticated || f.code == ErrPermissionDenied || f.code == ErrUnimplemented
 }
 
-// isFinal tells that no other try would change it.
+// isFinal reports whether a retry would fail in the same way.
 func (f *failure) isFinal() bool { return f.isRefusal() || f.isTurnedAway() }
 
-// isOfConnection tells that a new connection may help, with a new token and the certificate read again.
+// isOfConnection reports whether a new connection may help, because it gets a new token and rereads the
+// certificate.
 func (f *failure) isOfConnection() bool {
 	return f.code == ErrUnauthenticated || first(f.trailers, "evenkeel-nothing-done") == "certificate_lapsed"
 }
 
-// isOfOneTransfer tells that it says nothing of the other transfers of a batch.
+// isOfOneTransfer reports whether the failure concerns one transfer of a batch, and says nothing about the
+// rest.
 func (f *failure) isOfOneTransfer() bool {
 	return first(f.trailers, "evenkeel-message") != "" && !f.isTurnedAway()
 }
@@ -153,7 +157,7 @@ func (f *failure) pushback() time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// servers lists those that have the unit which this one lacks.
+// servers returns the addresses that the server has redirected to, because it has no replica of the unit.
 func (f *failure) servers() (addresses []string) {
 	for address := range strings.SplitSeq(first(f.trailers, "evenkeel-servers"), ",") {
 		if isAddress(address) && len(addresses) < 8 {
@@ -163,13 +167,14 @@ func (f *failure) servers() (addresses []string) {
 	return addresses
 }
 
-// toError gives the error of a call that has ended so, or for the cause, which may be nil.
+// toError converts a call's last failure into its error. mayBeDone is whether an attempt may have booked
+// something. cause is why the context has ended, or nil.
 func (f *failure) toError(mayBeDone bool, cause error) error {
 	err := &Error{f.code, first(f.trailers, "evenkeel-code"), f.text, cause}
 	if errors.Is(cause, ErrClosed) {
 		err.Code, err.Message = ErrClosed, "the client is closed"
 	}
-	// A request that is invalid was refused in its earlier tries too, unless those met a newer server.
+	// An invalid request was refused in its earlier attempts too, unless those reached a newer server.
 	isInvalid := f.code == ErrInvalidArgument && !strings.Contains(f.text, "older than your client")
 	if mayBeDone && !(isInvalid && f.nothingDone) {
 		err.Code = ErrOutcomeUnknown

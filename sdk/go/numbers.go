@@ -20,8 +20,8 @@ var ids struct {
 	last ID
 }
 
-// NewID gives an id for a transfer or an order: 48 bits of milliseconds and 80 random bits,
-// ascending. Store it before its first use, so that it can be sent again after a crash.
+// NewID returns an id for a transfer or a loan order: 48 bits of milliseconds and 80 random bits. Ids ascend.
+// Store one before its first use, so that it can be sent again after a crash.
 func NewID() ID {
 	var id ID
 	binary.BigEndian.PutUint64(id[:], uint64(time.Now().UnixMilli())<<16)
@@ -40,7 +40,7 @@ func NewID() ID {
 	return ids.last
 }
 
-// NewAccountID gives an id for an account of a new, random party.
+// NewAccountID returns an id for an account of a new, random party (customer).
 func NewAccountID() ID {
 	for {
 		var random [8]byte
@@ -51,7 +51,8 @@ func NewAccountID() ID {
 	}
 }
 
-// PartyAccountID gives a new id for an account of this party, whose accounts all lie in one unit.
+// PartyAccountID returns a new id for an account of this party (customer). All of a party's accounts are in
+// one unit.
 func PartyAccountID(party uint64) (id ID, err error) {
 	if party == 0 || party > math.MaxUint64-2 {
 		return id, invalid("party: %d, must be from 1 to 2^64-3", party)
@@ -66,7 +67,7 @@ var (
 	amountForm = regexp.MustCompile(`^\d+(\.\d+)?$`)
 )
 
-// ParseID reads an id in decimal, or in hex after 0x.
+// ParseID parses an id in decimal, or in hex after 0x.
 func ParseID(text string) (id ID, err error) {
 	digits, isHex := strings.CutPrefix(text, "0x")
 	number, _ := new(big.Int).SetString(digits, map[bool]int{false: 10, true: 16}[isHex])
@@ -77,10 +78,11 @@ func ParseID(text string) (id ID, err error) {
 	return id, nil
 }
 
-// String gives the id in decimal, as the service Bank takes it.
+// String returns the id in decimal, as the service Bank takes it.
 func (id ID) String() string { return numberOf(id[:]).String() }
 
-// ParseAmount gives an amount in the smallest unit, such as 1250 for "12.50" at scale 2. It never rounds.
+// ParseAmount converts a decimal text to minor units, such as "12.50" to 1250 at scale 2. It fails instead of
+// rounding.
 func ParseAmount(text string, scale int) (*big.Int, error) {
 	whole, decimals, _ := strings.Cut(text, ".")
 	decimals = strings.TrimRight(decimals, "0")
@@ -94,10 +96,11 @@ func ParseAmount(text string, scale int) (*big.Int, error) {
 	return amount, nil
 }
 
-// AmountAll gives the amount that means all, in a post or a balancing transfer.
+// AmountAll returns 2^128-1, which means "all" as the amount of a post or a balancing transfer.
 func AmountAll() *big.Int { return numberOf(bytes.Repeat([]byte{0xff}, 16)) }
 
-// amountBytes keeps a byte of 0, by which a post of nothing differs from a forgotten amount.
+// amountBytes encodes an amount. 0 becomes one zero byte, so that a post of 0 differs from a forgotten
+// amount.
 func amountBytes(amount *big.Int) ([]byte, error) {
 	if amount.Sign() < 0 || amount.BitLen() > 128 {
 		return nil, invalid("amount: %s, must be from 0 to 2^128-1", amount)

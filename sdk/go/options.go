@@ -17,28 +17,32 @@ import (
 type Options struct {
 	// Addresses has the servers as host:port, the nearest first.
 	Addresses []string
-	// Groups replaces Addresses where servers are equally near, the nearest group first. Its healthy
-	// members take batches in turn, and the client goes farther only while all of them fail.
+	// Groups replaces Addresses where servers are equally near, the nearest group first. Batches go round-robin
+	// to a group's healthy members, and to a farther group only while all members fail.
 	Groups [][]string
-	// ClusterID makes servers of other clusters refuse the client. The default is the cluster that answers first.
+	// ClusterID is the id of the expected cluster. Servers of other clusters refuse the client. The default is
+	// the cluster that answers first.
 	ClusterID string
-	// Timeout ends the retries of a call whose context has no deadline. The default is 60 s.
+	// Timeout is how long a call is retried if its context has no deadline. The default is 60 s.
 	Timeout time.Duration
-	// SilenceTimeout is how long a server may say nothing before it is left for the next. The default is 1 s.
+	// SilenceTimeout is how long a server may be silent before the client fails over. The default is 1 s.
 	SilenceTimeout time.Duration
-	// MaxPending makes a call fail with [ErrOverloaded] while so many are unanswered. The default is 65,536.
+	// MaxPending limits the unanswered calls. Further calls fail with [ErrOverloaded]. The default is 65,536.
 	MaxPending int
 	// TLS turns TLS on. See [LoadTLS].
 	TLS *tls.Config
-	// Token gives a JWT. It is asked for each new connection, as after a server has refused the last.
+	// Token returns a JWT. It is called for each new connection, and so again after a server has refused a
+	// token.
 	Token func(context.Context) (string, error)
-	// Traceparent gives the W3C traceparent of a call's context, or "".
+	// Traceparent returns the W3C traceparent of a call's context, or "".
 	Traceparent func(context.Context) string
-	// OnPromotion runs in a goroutine of its own. The default logs a warning.
+	// OnPromotion is called, in a goroutine of its own, when a disaster promotion has replaced the cluster. The
+	// default logs a warning.
 	OnPromotion func(Promotion)
 }
 
-// Promotion tells that the cluster has a successor. Send again what was answered from ResendFrom on.
+// Promotion reports that a successor has replaced the cluster after a disaster. The successor may have lost
+// the results with a timestamp from ResendFrom on, so send those requests again.
 type Promotion struct {
 	ClusterID, FormerClusterID string
 	ResendFrom                 uint64
@@ -50,8 +54,8 @@ var (
 	traceForm   = regexp.MustCompile(`^[0-9a-f-]{55}$`)
 )
 
-// LoadTLS reads PEM files. Without certFile and keyFile the client shows no certificate. These two
-// are read again for each connection, and the first ones serve while that fails.
+// LoadTLS builds a TLS configuration from PEM files. Without certFile and keyFile the client presents no
+// certificate. Both are reread for each connection. If that fails, the certificate loaded first is used.
 func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 	config := &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13}
 	ca, err := os.ReadFile(caFile)

@@ -12,22 +12,23 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// servedTime is the length of a try that was served, though the server may have had nothing to send.
+// servedTime is the duration after which a watch's attempt counts as served, even if no events came.
 const servedTime = time.Second
 
-// LookupAccounts gives those of the accounts that exist.
+// LookupAccounts returns the accounts with these ids, leaving out those that do not exist.
 func (c *Client) LookupAccounts(ctx context.Context, ids ...ID) ([]Account, error) {
 	answer, err := c.ledger.LookupAccounts(ctx, &pb.LookupAccountsRequest{Ids: each(ids, ID.bytes)})
 	return each(answer.GetAccounts(), AccountOf), err
 }
 
-// LookupTransfers gives those of the transfers that exist, without their notes.
+// LookupTransfers returns the transfers with these ids, without notes, leaving out those that do not exist.
 func (c *Client) LookupTransfers(ctx context.Context, ids ...ID) ([]Transfer, error) {
 	answer, err := c.ledger.LookupTransfers(ctx, &pb.LookupTransfersRequest{Ids: each(ids, ID.bytes)})
 	return each(answer.GetTransfers(), TransferOf), err
 }
 
-// AccountTransfers yields all rows of a statement. The request's limit is the size of a page.
+// AccountTransfers yields all matching transfers of one account, fetching page after page. The request's
+// limit is the page size.
 func (c *Client) AccountTransfers(ctx context.Context, request *pb.GetAccountTransfersRequest) iter.Seq2[Booking, error] {
 	return pages(request.GetPageToken(), func(token []byte) ([]Booking, []byte, error) {
 		next := proto.CloneOf(request)
@@ -43,7 +44,8 @@ func (c *Client) AccountTransfers(ctx context.Context, request *pb.GetAccountTra
 	})
 }
 
-// QueryTransfers yields all transfers that meet the conditions, as [Client.AccountTransfers] does.
+// QueryTransfers yields all matching transfers, fetching page after page. The request's limit is the page
+// size.
 func (c *Client) QueryTransfers(ctx context.Context, request *pb.QueryTransfersRequest) iter.Seq2[Booking, error] {
 	return pages(request.GetPageToken(), func(token []byte) ([]Booking, []byte, error) {
 		next := proto.CloneOf(request)
@@ -55,7 +57,7 @@ func (c *Client) QueryTransfers(ctx context.Context, request *pb.QueryTransfersR
 	})
 }
 
-// QueryAccounts yields all accounts that meet the conditions, as [Client.AccountTransfers] does.
+// QueryAccounts yields all matching accounts, fetching page after page. The request's limit is the page size.
 func (c *Client) QueryAccounts(ctx context.Context, request *pb.QueryAccountsRequest) iter.Seq2[Account, error] {
 	return pages(request.GetPageToken(), func(token []byte) ([]Account, []byte, error) {
 		next := proto.CloneOf(request)
@@ -85,8 +87,8 @@ func pages[Row any](start []byte, ask func(token []byte) ([]Row, []byte, error))
 	}
 }
 
-// Watch follows a unit's events across failures, each once. It ends with an error when the context
-// does, or when no server has served it for [Options.Timeout].
+// Watch yields a unit's events, each exactly once, and resumes after a failover. It ends with an error when
+// the context ends, or when no server has served it for [Options.Timeout].
 func (c *Client) Watch(ctx context.Context, request *pb.WatchEventsRequest) iter.Seq2[*pb.WatchEventsResponse, error] {
 	return func(yield func(*pb.WatchEventsResponse, error) bool) {
 		ctx, stop := c.untilClosed(ctx)

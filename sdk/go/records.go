@@ -15,7 +15,7 @@ type Balances struct {
 	DebitsPending, DebitsPosted, CreditsPending, CreditsPosted *big.Int
 }
 
-// Account has the fields that ledger.proto describes.
+// Account is an account to create, or one that was read. ledger.proto describes the fields.
 type Account struct {
 	ID           ID
 	Ledger, Code uint32
@@ -25,18 +25,18 @@ type Account struct {
 	UserData32   uint32
 	// Timestamp must be 0 in a new account, unless that is imported.
 	Timestamp uint64
-	// Reads set these.
+	// Balances and Available are set only by reads.
 	Balances
 	Available *big.Int
 }
 
-// Transfer has the fields that ledger.proto describes.
+// Transfer is a transfer to book, or one that was read. ledger.proto describes the fields.
 type Transfer struct {
 	ID, DebitAccountID, CreditAccountID ID
 	// Amount counts the smallest unit of the currency. See [ParseAmount].
 	Amount    *big.Int
 	PendingID ID
-	// TimeoutSeconds is the life of a pending transfer, or 0 for no end.
+	// TimeoutSeconds is the time until a pending transfer expires, or 0 for never.
 	TimeoutSeconds uint32
 	Ledger, Code   uint32
 	Flags          pb.TransferFlag
@@ -46,12 +46,13 @@ type Transfer struct {
 	UserData32     uint32
 	// Timestamp must be 0 in a new transfer, unless that is imported.
 	Timestamp uint64
-	// Reads set these.
+	// PendingState and ExpiresTimestamp are set only by reads.
 	PendingState     pb.PendingState
 	ExpiresTimestamp uint64
 }
 
-// Booking is a row of a statement or a query. Balances is nil unless the request asked for them.
+// Booking is a transfer as a statement or query returns it. Balances is nil unless the request asked for
+// them.
 type Booking struct {
 	Transfer
 	BookedTimestamp uint64
@@ -66,12 +67,14 @@ type Result[S pb.AccountStatus | pb.TransferStatus] struct {
 	Timestamp uint64
 }
 
-// withoutAmount has the flags of a void, a block, and a transfer that only closes an account.
+// withoutAmount has the flags of the transfers that need no amount: a void, an account block (freeze), and a
+// transfer that only closes an account.
 const withoutAmount = pb.TransferFlag_TRANSFER_FLAG_VOID_PENDING_TRANSFER |
 	pb.TransferFlag_TRANSFER_FLAG_CLOSING_DEBIT | pb.TransferFlag_TRANSFER_FLAG_CLOSING_CREDIT |
 	pb.TransferFlag_TRANSFER_FLAG_BLOCKING_DEBIT | pb.TransferFlag_TRANSFER_FLAG_BLOCKING_CREDIT
 
-// Message gives the generated message, which shares no memory with the transfer.
+// Message validates the transfer and returns it as a generated protobuf message, which shares no memory with
+// it.
 func (t Transfer) Message() (message *pb.Transfer, err error) {
 	var amount []byte
 	if t.Amount != nil {
@@ -125,7 +128,7 @@ func (a Account) message() (*pb.Account, error) {
 	}, checkCode(a.Code)
 }
 
-// TransferOf reads a generated message, such as that of an event.
+// TransferOf converts a generated protobuf message, such as an event's transfer.
 func TransferOf(m *pb.Transfer) Transfer {
 	return Transfer{
 		ID:               idOf(m.GetId()),
@@ -147,7 +150,7 @@ func TransferOf(m *pb.Transfer) Transfer {
 	}
 }
 
-// AccountOf reads a generated message, such as that of an event.
+// AccountOf converts a generated protobuf message, such as an event's account.
 func AccountOf(m *pb.Account) Account {
 	return Account{
 		ID:          idOf(m.GetId()),

@@ -8,27 +8,30 @@ import (
 )
 
 const (
-	// A member that has failed rests before it is probed. That doubles if it fails again soon.
+	// restMin and restMax bound the cooldown of a failed group member, after which it is probed. The cooldown
+	// doubles if the member fails again within the time `soon`.
 	restMin = time.Second
 	restMax = 32 * time.Second
 	soon    = time.Minute
-	// Healthy members are probed too, since callers may give up before a frozen one fails a try.
+	// healthyProbeTime is the interval between probes of a healthy group member. Callers may give up before an
+	// attempt at a frozen member fails, so failures alone would not reveal it.
 	healthyProbeTime = 5 * time.Second
 )
 
-// route chooses the order in which a call tries the servers. Calls stay with the server that has answered
-// last, unless a group that is at least as near has healthy members. Only a probe makes a member healthy,
-// so no caller waits to find out whether it is back.
+// route chooses the order in which a call tries the servers. Calls stay with the server that answered last,
+// unless a group that is at least as near has healthy members. Only a background probe marks a member healthy
+// again, so no caller waits to find out whether it is back.
 type route struct {
 	isServing func(address string) bool
 	mutex     sync.Mutex
-	// Each group is shuffled, so that clients differ.
-	places             []*place
+	// targets has all servers, the nearest group first. Each group is shuffled, to spread the clients.
+	targets            []*target
 	preferred, batches int
 }
 
-// place is an address in the list. A lone one is no member, and so is never probed or healthy.
-type place struct {
+// target is a configured server. One that is alone in its group is not a member, and is never probed or
+// marked healthy.
+type target struct {
 	address                       string
 	group                         int
 	isMember, isHealthy, isProbed bool
@@ -40,22 +43,23 @@ func newRoute(groups [][]string, isServing func(string) bool) *route {
 	r := &route{isServing: isServing}
 	for group, addresses := range groups {
 		for i, drawn := range rand.Perm(len(addresses)) {
-			p := &place{address: addresses[drawn], group: group, isMember: len(addresses) > 1}
+			p := &target{address: addresses[drawn], group: group, isMember: len(addresses) > 1}
 			p.isHealthy = p.isMember && i == 0
-			r.places = append(r.places, p)
+			r.targets = append(r.targets, p)
 		}
 	}
 	return r
 }
 
-// order gives all addresses for a call, and starts the probes that are due. Batches take turns.
-// Other calls stay together, since some show one server's own view.
+// order returns all addresses in the order for one call to try, and starts the probes that are due. Batches
+// go round-robin to the healthy members. Other calls stay with one server, because some return that server's
+// own view.
 func (r *route) order(isBatch bool) []string {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	first := r.places[r.preferred]
-	var healthy []*place
-	for _, p := range r.places {
+	first := r.targets[r.preferred]
+	var healthy []*target
+	for _, p := range r.targets {
 		if !p.isMember || p.group > first.group {
 			continue
 		}
@@ -73,24 +77,24 @@ func (r *route) order(isBatch bool) []string {
 			first = healthy[r.batches]
 		}
 	}
-	at := slices.IndexFunc(r.places, func(p *place) bool { return p.group == first.group })
-	order := []*place{first}
-	for _, p := range slices.Concat(healthy, r.places[at:], r.places[:at]) {
+	at := slices.IndexFunc(r.targets, func(p *target) bool { return p.group == first.group })
+	order := []*target{first}
+	for _, p := range slices.Concat(healthy, r.targets[at:], r.targets[:at]) {
 		if !slices.Contains(order, p) {
 			order = append(order, p)
 		}
 	}
-	return each(order, func(p *place) string { return p.address })
+	return each(order, func(p *target) string { return p.address })
 }
 
-func (r *route) probe(p *place) {
+func (r *route) probe(p *target) {
 	isServing := r.isServing(p.address)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	p.isProbed = false
 	switch now := time.Now(); {
 	case now.Before(p.probeAt):
-		// A failure during the probe counts for more.
+		// A call's failure during the probe overrides the probe's result.
 	case isServing:
 		p.isHealthy, p.probeAt = true, now.Add(healthyProbeTime)
 	default:
@@ -101,16 +105,16 @@ func (r *route) probe(p *place) {
 func (r *route) answered(address string) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if index := slices.IndexFunc(r.places, func(p *place) bool { return p.address == address }); index >= 0 {
+	if index := slices.IndexFunc(r.targets, func(p *target) bool { return p.address == address }); index >= 0 {
 		r.preferred = index
 	}
 }
 
-// rest takes a member out of its group's turns.
+// rest takes a failed member out of its group's rotation for a cooldown.
 func (r *route) rest(address string) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	for _, p := range r.places {
+	for _, p := range r.targets {
 		if p.address == address && p.isHealthy {
 			if p.rest = min(2*p.rest, restMax); time.Since(p.failedAt) >= soon {
 				p.rest = restMin
@@ -120,14 +124,14 @@ func (r *route) rest(address string) {
 	}
 }
 
-// lost hears that a server is silent, or takes no connection.
+// lost records that a server is silent or accepts no connection, so that calls prefer another.
 func (r *route) lost(address string) {
 	r.rest(address)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	last := r.places[r.preferred]
-	standsIn := func(p *place) bool { return p.group == last.group && p.isHealthy }
-	if last.address == address && !slices.ContainsFunc(r.places, standsIn) {
-		r.preferred = (r.preferred + 1) % len(r.places)
+	last := r.targets[r.preferred]
+	standsIn := func(p *target) bool { return p.group == last.group && p.isHealthy }
+	if last.address == address && !slices.ContainsFunc(r.targets, standsIn) {
+		r.preferred = (r.preferred + 1) % len(r.targets)
 	}
 }

@@ -10,36 +10,36 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// servers has a client's connections, and what it knows of its cluster.
+// servers holds a client's connections, its concurrency limit and the id of its cluster.
 type servers struct {
 	options Options
 	route   *route
 	// life ends when the client is closed.
 	life context.Context
-	// turns has an element for each call under way.
-	turns chan struct{}
+	// slots is the semaphore of the concurrency limit, with one element for each call in progress.
+	slots chan struct{}
 
 	mutex sync.Mutex
-	// Every call names this cluster. It is empty until a server has told.
+	// clusterID is sent with every call. It is empty until it is configured or a server reports it.
 	clusterID string
 	newest    map[string]*connection
 	all       map[*connection]bool
 }
 
-// takeTurn waits until few enough calls are under way. It gives false if the context ends first.
-func (s *servers) takeTurn(ctx context.Context) bool {
+// acquireSlot waits for a slot of the concurrency limit. It returns false if the context ends first.
+func (s *servers) acquireSlot(ctx context.Context) bool {
 	select {
-	case s.turns <- struct{}{}:
+	case s.slots <- struct{}{}:
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-func (s *servers) endTurn() { <-s.turns }
+func (s *servers) releaseSlot() { <-s.slots }
 
-// use gives the open or opening connection to a server, and counts the caller among its users.
-// A connection gets longer to open in later rounds.
+// use returns the open or opening connection to a server, and counts the caller among its users. The timeout
+// for opening doubles with each round of failed attempts at all servers.
 func (s *servers) use(address string, round int) *connection {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -60,14 +60,14 @@ func (s *servers) use(address string, round int) *connection {
 	return c
 }
 
-// forget tells whether a retired connection has no users, and so never will.
+// forget reports whether a retired connection has no users. It gets no new ones, so it can then be closed.
 func (s *servers) forget(c *connection) bool {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	return c.users.Load() == 0
 }
 
-// isServing tells whether a server says so in time, or a proxy refuses the question.
+// isServing probes a server's health. It reports true if the server is serving, or a proxy rejects the probe.
 func (s *servers) isServing(address string) bool {
 	c := s.use(address, 0)
 	defer c.users.Add(-1)
@@ -84,7 +84,8 @@ func (s *servers) cluster() string {
 	return cmp.Or(s.clusterID, "any")
 }
 
-// learn takes the headers of an answer to a call that has named the cluster sent.
+// learn reads the cluster's id from response headers, and follows a disaster promotion to the successor
+// cluster. sent is the cluster id that the call carried.
 func (s *servers) learn(sent string, headers metadata.MD, from *connection) {
 	id := first(headers, "evenkeel-cluster")
 	if id == "" {
@@ -99,7 +100,7 @@ func (s *servers) learn(sent string, headers metadata.MD, from *connection) {
 	}
 	s.clusterID = id
 	go s.options.OnPromotion(Promotion{id, sent, resendFrom})
-	// Answers of the former cluster count no longer.
+	// Responses that are still to come from the predecessor cluster must not be used.
 	for c := range s.all {
 		if c != from {
 			c.close(errors.New("the client has followed its cluster's successor"))

@@ -1,8 +1,8 @@
-"""Combines single transfers.
+"""Coalesces single transfers into batches.
 
-One is sent at once unless earlier batches are unanswered, and those that come meanwhile make the
-next. Each batch is a SubmitTransfers call with one `bundle`, whose transfers the server books and
-answers apart.
+A transfer is sent at once unless earlier batches are unanswered, and the transfers that arrive
+meanwhile form the next batch. Each batch is a SubmitTransfers call with one `bundle` message, whose
+transfers the server books and answers independently.
 """
 
 import asyncio
@@ -11,18 +11,21 @@ from dataclasses import dataclass, replace
 
 from .call import Call
 from .connection import STALL_S, Servers
-from .errors import CLOSED, NO_TURN, REFUSED, Failure
+from .errors import CLOSED, NO_SLOT, REFUSED, Failure
 from .v1 import ledger_pb2 as pb
 
-# So many batches may be without any answer. One counts as such for _FRESH_S at most.
+# The number of slots for fresh batches, which have no response yet. A batch frees its slots with
+# its first response, or after _FRESH_S.
 _FRESH_MAX = 2
 _FRESH_S = 0.05
-# A batch of this size takes all their places, unless it is full. Otherwise the first callers
-# that come back from a large batch would each get a call of their own.
+# The size from which a batch takes all slots, unless more transfers are still queued. Otherwise the
+# first callers to return from a large batch would each get a call of their own.
 _LARGE = 16
-# Beyond this many batches, as while a unit is down, the rest of the oldest goes with the next.
+# The limit on unfinished batches. At the limit, as while a unit is down, the oldest batch is
+# cancelled and its unanswered transfers join the next.
 _OPEN_MAX = 256
-# A transfer takes its own size, and at most _TRANSFER_BYTES more in a request.
+# The size at which a batch is full. Each transfer counts as its encoded size plus _TRANSFER_BYTES,
+# an upper bound of its overhead in the request.
 _BATCH_BYTES_MAX = 768 << 10
 _TRANSFER_BYTES = 256
 
@@ -34,20 +37,20 @@ class _Entry:
     size: int
     future: "asyncio.Future[pb.CreateTransferResult]"
     batch: "_Batch | None" = None
-    # A former batch may have booked it.
+    # Whether an earlier batch may have booked the transfer.
     may_be_done: bool = False
 
     def fail(self, failure: Failure | None = None) -> None:
         if not self.future.done():
             may_be_done = self.may_be_done or (self.batch is not None and self.batch.may_be_done)
-            failure = failure or (NO_TURN if self.batch is None else self.batch.last)
+            failure = failure or (NO_SLOT if self.batch is None else self.batch.last)
             self.future.set_exception(failure.to_error(may_be_done))
 
 
 class Batcher:
     def __init__(self, servers: Servers) -> None:
         self.servers = servers
-        # These two are ordered sets.
+        # `queue` and `open` are dicts that serve as ordered sets.
         self.queue: dict[_Entry, None] = {}
         self.open: dict[_Batch, None] = {}
         self.halves: set[_Batch] = set()
@@ -78,7 +81,7 @@ class Batcher:
             entry.fail(CLOSED)
 
     def flush_soon(self) -> None:
-        """The transfers of this turn of the event loop go together."""
+        """Schedules a flush, so that the transfers of one event-loop iteration share a batch."""
         if not self._is_flush_due and self.fresh < _FRESH_MAX:
             self._is_flush_due = True
             asyncio.get_running_loop().call_soon(self._flush)
@@ -97,19 +100,19 @@ class Batcher:
                 self.queue.pop(entry, None)
             batch = _Batch(self, entries)
             self.open[batch] = None
-            batch.places = _FRESH_MAX if len(entries) >= _LARGE and not self.queue else 1
-            self.fresh += batch.places
-            batch.freshness = asyncio.get_running_loop().call_later(_FRESH_S, batch.make_room)
+            batch.slots = _FRESH_MAX if len(entries) >= _LARGE and not self.queue else 1
+            self.fresh += batch.slots
+            batch.freshness = asyncio.get_running_loop().call_later(_FRESH_S, batch.free_slots)
 
 
 class _Batch(Call):
     def __init__(self, batcher: Batcher, entries: list[_Entry]) -> None:
         method = "/evenkeel.v1.Ledger/SubmitTransfers"
         super().__init__(batcher.servers, method, [("evenkeel-drain", "1")])
-        # The server numbers these from 0 in each try.
+        # Responses refer to the entries by index, counted from 0 in each attempt.
         self.entries = entries
         self.freshness: asyncio.TimerHandle | None = None
-        self.places = 0
+        self.slots = 0
         self._batcher = batcher
         self._first_waiting = 0
         for entry in entries:
@@ -129,18 +132,18 @@ class _Batch(Call):
         return replace(failure, nothing_done=False) if is_vague else failure
 
     async def _run(self) -> None:
-        # A half of a refused batch waits for its turn, as other calls do.
-        turn = self._servers.turns if self in self._batcher.halves else nullcontext()
-        async with turn, aclosing(self.answers()) as answers:
+        # A half of a refused batch counts against the concurrency limit, like any other call.
+        slot = self._servers.slots if self in self._batcher.halves else nullcontext()
+        async with slot, aclosing(self.answers()) as answers:
             async for message in answers:
                 answer = pb.CreateTransfersResponse.FromString(message)
                 numbers = answer.messages or [answer.message]
                 for number, result in zip(numbers, answer.results, strict=True):
                     if not self.entries[number].future.done():
                         self.entries[number].future.set_result(result)
-                self.make_room()
+                self.free_slots()
         rest = self.end()
-        # A refusal may be for the sake of one transfer, so the batch is halved until that is alone.
+        # A single transfer may have caused the refusal, so bisect the batch until it is alone.
         if len(self.entries) > 1 and self.last.code in {*REFUSED, "permission_denied"}:
             halves = rest[: len(rest) // 2], rest[len(rest) // 2 :]
             self._batcher.halves.update(_Batch(self._batcher, half) for half in halves if half)
@@ -153,7 +156,7 @@ class _Batch(Call):
             self.end()
 
     def end(self) -> list[_Entry]:
-        """Stops the batch, and gives the transfers that still wait."""
+        """Stops the batch, and returns its unanswered transfers."""
         rest = self._waiting()
         for entry in rest:
             entry.may_be_done |= self.may_be_done
@@ -161,14 +164,14 @@ class _Batch(Call):
             self._task.cancel()
         self._batcher.open.pop(self, None)
         self._batcher.halves.discard(self)
-        self.make_room()
+        self.free_slots()
         return rest
 
-    def make_room(self) -> None:
+    def free_slots(self) -> None:
         if self.freshness is not None:
             self.freshness.cancel()
             self.freshness = None
-            self._batcher.fresh -= self.places
+            self._batcher.fresh -= self.slots
             self._batcher.flush_soon()
 
     def is_complete(self) -> bool:

@@ -1,4 +1,4 @@
-"""The client for threads."""
+"""The blocking client, for use from threads."""
 
 import asyncio
 import copy
@@ -23,9 +23,9 @@ _TRACE: ContextVar[str | None] = ContextVar("traceparent", default=None)
 
 
 class Client:
-    """Has the methods of AsyncClient, each of which waits for its answer.
+    """Has the methods of AsyncClient, but each blocks until its response.
 
-    All threads of a process should share one, so that their transfers are combined.
+    All threads of a process should share one client, so that their transfers are batched.
     """
 
     def __init__(self, addresses: Addresses, **options: Unpack[Options]) -> None:
@@ -100,5 +100,5 @@ class Client:
             while (item := self._wait(anext(items, None))) is not None:
                 yield item
         finally:
-            # The garbage collector may come here on the loop's own thread, so this must not wait.
+            # This must not block, because the garbage collector may run it on the loop's thread.
             asyncio.run_coroutine_threadsafe(items.aclose(), self._thread.loop)

@@ -1,4 +1,4 @@
-"""The retries that all calls share."""
+"""The retry loop that all calls share, with failover and backoff."""
 
 import asyncio
 import random
@@ -13,11 +13,11 @@ _BATCHES = ("Ledger/SubmitTransfers", "Ledger/CreateTransfers", "Ledger/CreateAc
 
 
 class Call:
-    """Tries a request at one server after the other. Subclasses say what differs."""
+    """Tries a request at one server after another. Subclasses define the request and its end."""
 
     def __init__(self, servers: Servers, method: str, headers: Headers = ()) -> None:
         self.last = Failure("unavailable", "no server has answered in time")
-        """The reason for which the call has failed, or would if its time were over now."""
+        """The failure with which the call has ended, or to report if it timed out now."""
         self.method = method
         self._servers = servers
         self._headers = headers
@@ -29,30 +29,30 @@ class Call:
         return self._is_sent or self._was_unanswered
 
     def request(self) -> tuple[bytes, float | None]:
-        """Gives the message of the next try, which is about to be sent, and its timeout."""
+        """Returns the message for the attempt that is about to be sent, and its timeout."""
         raise NotImplementedError
 
     def is_complete(self) -> bool:
-        """Tells after a try whether all answers have come."""
+        """Returns whether all responses have arrived. Called after each attempt."""
         return False
 
     def ended(self, failure: Failure) -> Failure:
-        """Hears how a try has failed, or has ended without all answers."""
+        """Called after an incomplete attempt, with its failure. Returns the failure to act on."""
         return failure
 
     def goes_on(self, pause_s: float) -> bool:
-        """Tells whether another try is made after this pause."""
+        """Returns whether to make another attempt after this pause."""
         return True
 
     def forget_failures(self) -> None:
         self._failures = self._token_refusals = 0
 
     async def answers(self) -> AsyncGenerator[bytes, None]:
-        """Yields the answers of all tries, until the call is complete or has failed."""
+        """Yields the responses of all attempts, until the call is complete or has failed."""
         servers, strangers = self._servers, 0
         order = servers.route.order(self.method.endswith(_BATCHES))
         at, count = 0, len(order)
-        # A server has named these, which are asked before the next of the client's own.
+        # Addresses that a server has redirected to. They are tried before the next configured one.
         named: list[str] = []
         while not servers.closed.is_set():
             address = named[0] if named else order[at % count]
@@ -73,7 +73,7 @@ class Call:
                 strangers + 1 if failure.code in ("other_cluster", "untrusted_server") else 0
             )
             is_final = failure.is_final or strangers >= count
-            # A new token is tried at the same server, and then at each other, for its keys.
+            # Try a new token at the same server, and then at the others, which may have newer keys.
             if failure.code == "unauthenticated" and servers.options["token"] is not None:
                 self._token_refusals += 1
                 if self._token_refusals == 1:
@@ -113,7 +113,10 @@ class Call:
 
 
 def _pause_s(failures: int, count: int, failure: Failure) -> float:
-    """Gives none until all servers were asked. It is partly random, so that clients spread out."""
+    """Returns the exponential backoff before the next attempt, with jitter.
+
+    It is 0 until all `count` servers were tried, unless an overloaded server has asked for a pause.
+    """
     share = random.uniform(0.5, 1)
     pushback_ms = failure.trailers.get("grpc-retry-pushback-ms", "")
     if pushback_ms.isdecimal():

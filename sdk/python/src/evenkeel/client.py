@@ -13,7 +13,7 @@ from google.protobuf.message import Message
 from .batcher import Batcher
 from .call import Call
 from .connection import STALL_S, Headers, Servers
-from .errors import CLOSED, NO_TURN, Failure, NothingDoneError, invalid
+from .errors import CLOSED, NO_SLOT, Failure, NothingDoneError, invalid
 from .numbers import to_bytes
 from .options import Options, positive, with_defaults
 from .records import Account, Balances, Booking, Result, Transfer
@@ -22,12 +22,13 @@ from .v1 import ledger_pb2 as pb
 
 Response = TypeVar("Response", bound=Message)
 
-# A try that is cut off would leave the outcome unknown, so none begins with less time.
+# The least time that must be left for a retry, because an attempt that the deadline interrupts
+# leaves the outcome unknown.
 _TRY_S_MIN = 0.1
-# A watch's try of this length was served, though the server may have had nothing to send.
+# The duration after which a watch's attempt counts as served, even if no events came.
 _SERVED_S = 1
 _READS = re.compile("/(Get|List|Lookup|Preview|Query|Read|Resolve|WhoAmI)")
-# A second one of these would start another epoch, or make other keys.
+# The calls that are not idempotent: a repeat would start another epoch, or rotate the keys again.
 _ONCE = re.compile("Audit/(Seal|RotateKeys)$")
 _TRACE = re.compile("[0-9a-f-]{55}")
 
@@ -35,15 +36,15 @@ _TRACE = re.compile("[0-9a-f-]{55}")
 class AsyncClient:
     """A client of one cluster, which all tasks of one event loop should share.
 
-    It retries each call with the same ids until a server answers, and raises EvenkeelError. A write
-    whose task is cancelled may be booked.
+    It retries each call with the same ids until a server answers. A call that fails raises
+    EvenkeelError. A write whose task is cancelled may still be booked.
     """
 
     def __init__(self, addresses: Addresses, **options: Unpack[Options]) -> None:
-        """Takes the servers as host:port, the nearest first. It connects with the first call.
+        """Takes the servers as host:port, the nearest first. The client connects on its first call.
 
-        An element may be a list of equally near servers. Its healthy members take batches in turn,
-        and the client goes farther only while all of them fail.
+        An element may be a list of equally near servers. Batches go round-robin to the healthy
+        members of such a group, and to farther servers only while all members fail.
         """
         self._options = with_defaults(options)
         self._timeout_s = self._options["timeout"]
@@ -52,19 +53,19 @@ class AsyncClient:
         self._pending: set[object] = set()
 
     def with_timeout(self, seconds: float) -> Self:
-        """Gives a view of this client whose calls have another timeout."""
+        """Returns a client that shares this one's connections, but has another timeout."""
         view = copy.copy(self)
         view._timeout_s = positive("timeout", seconds)
         return view
 
     async def transfer(self, transfer: Transfer) -> Result:
-        """Books one transfer, in a batch with those of other callers. It fails alone."""
+        """Books one transfer, batched with other callers'. It succeeds or fails independently."""
         message = transfer.to_message()
-        with self._place():
+        with self._permit():
             return Result.of(await self._batcher.transfer(message, self._trace(), self._timeout_s))
 
     async def create_transfers(self, transfers: Iterable[Transfer]) -> list[Result]:
-        """Books up to 8,190 transfers in their order, such as a chain."""
+        """Books up to 8,190 transfers in the given order, such as a chain of linked transfers."""
         request = pb.CreateTransfersRequest(transfers=[one.to_message() for one in transfers])
         return list(map(Result.of, (await self.call(request, pb.CreateTransfersResponse)).results))
 
@@ -74,12 +75,12 @@ class AsyncClient:
         return list(map(Result.of, (await self.call(request, pb.CreateAccountsResponse)).results))
 
     async def lookup_accounts(self, ids: Iterable[int]) -> list[Account]:
-        """Gives those of the accounts that exist."""
+        """Returns the accounts with these ids, leaving out those that do not exist."""
         request = pb.LookupAccountsRequest(ids=[to_bytes(one, "id") for one in ids])
         return list(map(Account.of, (await self.call(request, pb.LookupAccountsResponse)).accounts))
 
     async def lookup_transfers(self, ids: Iterable[int]) -> list[Transfer]:
-        """Gives those of the transfers that exist, without their notes."""
+        """Returns the existing transfers with these ids, without their notes."""
         request = pb.LookupTransfersRequest(ids=[to_bytes(one, "id") for one in ids])
         answer = await self.call(request, pb.LookupTransfersResponse)
         return list(map(Transfer.of, answer.transfers))
@@ -87,7 +88,7 @@ class AsyncClient:
     async def account_transfers(
         self, request: pb.GetAccountTransfersRequest
     ) -> AsyncGenerator[Booking, None]:
-        """Yields all rows of a statement. The request's limit is the size of a page."""
+        """Yields all matching transfers of one account. The request's limit is the page size."""
         async for page in self._pages(request, pb.GetAccountTransfersResponse):
             for row in page.transfers:
                 balances = Balances.of(row.balances) if row.HasField("balances") else None
@@ -96,7 +97,7 @@ class AsyncClient:
     async def query_transfers(
         self, request: pb.QueryTransfersRequest
     ) -> AsyncGenerator[Booking, None]:
-        """Yields all transfers that meet the conditions, as `account_transfers` does."""
+        """Yields all matching transfers, page after page. The request's limit is the page size."""
         async for page in self._pages(request, pb.QueryTransfersResponse):
             for row in page.transfers:
                 yield Booking(Transfer.of(row.transfer), row.booked_timestamp)
@@ -104,7 +105,7 @@ class AsyncClient:
     async def query_accounts(
         self, request: pb.QueryAccountsRequest
     ) -> AsyncGenerator[Account, None]:
-        """Yields all accounts that meet the conditions, as `account_transfers` does."""
+        """Yields all matching accounts, page after page. The request's limit is the page size."""
         async for page in self._pages(request, pb.QueryAccountsResponse):
             for row in page.accounts:
                 yield Account.of(row)
@@ -112,7 +113,7 @@ class AsyncClient:
     async def watch(
         self, request: pb.WatchEventsRequest
     ) -> AsyncGenerator[pb.WatchEventsResponse, None]:
-        """Follows a unit's events across failures, each once."""
+        """Yields a unit's events, each exactly once, and resumes after a failover."""
         watch = _Watch(self._servers, copy.deepcopy(request), self._timeout_s)
         async with aclosing(watch.answers()) as answers:
             async for message in answers:
@@ -120,15 +121,15 @@ class AsyncClient:
         raise watch.last.to_error(False)
 
     async def call(self, request: Message, response: type[Response]) -> Response:
-        """Makes any call with one answer, such as `call(OpenLoanRequest(), OpenLoanResponse)`."""
+        """Makes any unary call, such as `call(OpenLoanRequest(), OpenLoanResponse)`."""
         method, trace = _method_of(request, response), self._trace()
         headers = [("traceparent", trace)] if trace else []
         call = _Unary(self._servers, method, headers, request.SerializeToString(), self._timeout_s)
-        has_turn = False
-        with self._place():
+        has_slot = False
+        with self._permit():
             try:
-                async with asyncio.timeout(self._timeout_s), self._servers.turns:
-                    has_turn = True
+                async with asyncio.timeout(self._timeout_s), self._servers.slots:
+                    has_slot = True
                     async with aclosing(call.answers()) as answers:
                         async for message in answers:
                             call.answer = message
@@ -136,12 +137,12 @@ class AsyncClient:
                 pass
         if call.answer is not None:
             return response.FromString(call.answer)
-        failure = CLOSED if self._servers.closed.is_set() else call.last if has_turn else NO_TURN
+        failure = CLOSED if self._servers.closed.is_set() else call.last if has_slot else NO_SLOT
         writes = not _READS.search(method) and not _is_dry_run(request)
         raise failure.to_error(call.may_be_done and writes)
 
     async def close(self) -> None:
-        """Ends the connections. Calls under way fail, so wait for them first."""
+        """Closes the connections. Calls in progress fail, so wait for them first."""
         self._servers.closed.set()
         self._batcher.close()
         connections = list(self._servers.connections)
@@ -170,17 +171,17 @@ class AsyncClient:
         return trace if trace and _TRACE.fullmatch(trace) else ""
 
     @contextmanager
-    def _place(self) -> Iterator[None]:
+    def _permit(self) -> Iterator[None]:
         if self._servers.closed.is_set():
             raise CLOSED.to_error(False)
         if len(self._pending) >= self._options["max_pending"]:
             text = "max_pending calls are unanswered; ask again later, with less at a time"
             raise NothingDoneError("overloaded", text)
-        self._pending.add(place := object())
+        self._pending.add(permit := object())
         try:
             yield
         finally:
-            self._pending.remove(place)
+            self._pending.remove(permit)
 
 
 class _Unary(Call):
@@ -210,7 +211,7 @@ class _Watch(Call):
         self._request = request
         self._timeout_s = timeout_s
         self._served = time.monotonic()
-        # The present try counts as served from this time on.
+        # The time from which the current attempt counts as served.
         self._served_from = float("inf")
 
     def request(self) -> tuple[bytes, None]:
@@ -247,6 +248,9 @@ def _method_of(request: Message, response: type[Message]) -> str:
 
 
 def _is_dry_run(request: Message) -> bool:
-    """The loans of an import all say the same, and `BalanceUnits` only plans without `apply`."""
+    """Returns whether the request only checks or plans, and so changes nothing.
+
+    All loans of an import have the same `dry_run`, and `BalanceUnits` only plans without `apply`.
+    """
     first = next(iter(getattr(request, "loans", ())), request)
     return bool(getattr(first, "dry_run", False)) or not getattr(request, "apply", True)

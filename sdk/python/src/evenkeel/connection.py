@@ -1,4 +1,4 @@
-"""A client's connections, and what it knows of its cluster."""
+"""A client's connections, its concurrency limit and the id of its cluster."""
 
 import asyncio
 import contextlib
@@ -15,15 +15,16 @@ from .route import Addresses, Route
 Headers = Sequence[tuple[str, str]]
 
 STALL_S = 15
-"""A server ends a request of the service Ledger after 10 s by itself."""
+"""The timeout of one attempt at a call of the service Ledger. A server gives up after 10 s."""
 
-# A connection takes 1,024 calls, and must have room for batches, watches and the probe.
+# The limit on concurrent calls. A connection allows 1,024, and the rest is left for batches,
+# watches and the health probe.
 _CALLS_MAX = 512
 _NOT_SERVING = b"\x08\x02"
 _CHANNEL_OPTIONS: Sequence[tuple[str, int | str]] = [
     ("grpc.enable_retries", 0),
     ("grpc.max_receive_message_length", 16 << 20),
-    # Otherwise a new channel would share a frozen connection, or the pause after a refused one.
+    # Without this, a new channel would share an old one's frozen connection or reconnect backoff.
     ("grpc.use_local_subchannel_pool", 1),
 ]
 
@@ -38,15 +39,18 @@ class Servers:
         self.route = Route(addresses, self._is_serving)
         self.options = options
         self.credentials = options["tls"].credentials() if options["tls"] else None
-        # Every call names this cluster. It is None until a server has told.
+        # The cluster id that every call carries. None until it is configured or reported.
         self.cluster_id = options["cluster_id"] or None
         self.connections: set[Connection] = set()
-        self.turns = asyncio.Semaphore(_CALLS_MAX)
+        self.slots = asyncio.Semaphore(_CALLS_MAX)
         self.closed = asyncio.Event()
         self._newest: dict[str, Connection] = {}
 
     def connection(self, address: str, rounds: int) -> "Connection":
-        """Gives the open or opening connection. One gets longer to open in later rounds."""
+        """Returns the open or opening connection to a server.
+
+        The timeout for opening doubles with each round of failed attempts at all servers.
+        """
         known = self._newest.get(address)
         if known is None or not known.is_usable():
             known = Connection(self, address, self.options["silence_timeout"] * 2 ** min(rounds, 4))
@@ -58,7 +62,10 @@ class Servers:
         return not self.closed.is_set() and await self.connection(address, 0).is_serving()
 
     def learn(self, sent: str, headers: Mapping[str, str], teller: "Connection") -> None:
-        """Takes the headers of an answer to a call that has named the cluster `sent`."""
+        """Reads the cluster's id from response headers, and follows a disaster promotion.
+
+        `sent` is the cluster id that the call carried.
+        """
         told, resend_from = headers.get("evenkeel-cluster"), headers.get("evenkeel-resend-from", "")
         self.cluster_id = self.cluster_id or told
         if told is None or sent != self.cluster_id or not resend_from.isdecimal():
@@ -66,24 +73,24 @@ class Servers:
         self.cluster_id = told
         promotion = Promotion(told, sent, int(resend_from))
         asyncio.get_running_loop().call_soon(self.options["on_promotion"], promotion)
-        # Answers of the former cluster count no longer.
+        # Responses that are still to come from the predecessor cluster must not be used.
         for other in self.connections - {teller}:
             other.close("the client has followed its cluster's successor")
 
 
 class Connection:
-    """A channel to one server, which lives until its first failure.
+    """A gRPC channel to one server, which is discarded at its first failure.
 
-    It carries requests only once the server has answered a probe, so a request that is given up
-    before that was certainly not sent. gRPC's keepalive needs 10 s to notice a frozen server, so
-    the probe is repeated while calls wait.
+    It carries requests only once the server has answered a health probe, so a request that is
+    abandoned before that was certainly not sent. The probe is repeated as a keepalive while calls
+    wait, because gRPC's own keepalive needs 10 s to notice a frozen server.
     """
 
     def __init__(self, servers: Servers, address: str, greeting_s: float) -> None:
         self.address = address
         self.greeted = asyncio.Event()
         self.refusal: Failure | None = None
-        # So many calls wait for the connection, or use it.
+        # The number of calls that wait for the connection or use it.
         self.users = 0
         self._servers = servers
         self._silence_s = servers.options["silence_timeout"]
@@ -97,13 +104,17 @@ class Connection:
         self.life.add_done_callback(lambda _: servers.connections.discard(self))
 
     def is_usable(self) -> bool:
-        """A channel that has lost its transport might reach another server with the next one."""
+        """Returns whether new calls may use the connection.
+
+        False once the channel has lost its transport, because a reconnect might reach another
+        server.
+        """
         if self._channel is not None and self.greeted.is_set() and not self._is_retired:
             self._is_retired = self._channel.get_state() != grpc.ChannelConnectivity.READY
         return not self._is_retired
 
     async def is_serving(self) -> bool:
-        """Tells whether the server says so in time, or a proxy refuses the question."""
+        """Probes the server's health. True if it is serving, or a proxy rejects the probe."""
         self.users += 1
         try:
             await self.greeted.wait()
@@ -126,11 +137,11 @@ class Connection:
     async def send(
         self, method: str, request: bytes, headers: Headers, timeout_s: float | None
     ) -> AsyncGenerator[bytes, None]:
-        """Makes one try, and yields its answers. Raises TryFailedError."""
+        """Makes one attempt, and yields its responses. Raises TryFailedError."""
         assert self._channel is not None
         cluster = self._servers.cluster_id or "any"
         metadata = (*headers, *self._authorization, ("evenkeel-cluster", cluster))
-        # On the wire, every call here is one request and any number of answers.
+        # On the wire, every call here is one request and any number of responses.
         start: grpc.aio.UnaryStreamMultiCallable[bytes, bytes] = self._channel.unary_stream(method)
         call = start(request, timeout=timeout_s, metadata=metadata)
         try:
@@ -143,7 +154,7 @@ class Connection:
         except grpc.aio.AioRpcError as error:
             trailers = _texts(error.trailing_metadata())
             self._servers.learn(cluster, trailers, self)
-            # The next connection has a new token, and reads the certificates again.
+            # Retire the connection if a new one may help, with a new token or certificate.
             is_of_connection = trailers.get("evenkeel-code") in (None, "certificate_lapsed")
             self._is_retired |= error.code().name == "UNAUTHENTICATED"
             self._is_retired |= error.code().name == "UNAVAILABLE" and is_of_connection
@@ -185,7 +196,7 @@ class Connection:
         if tls is None or servers.credentials is None:
             self._channel = grpc.aio.insecure_channel(target, options)
             return None
-        # While the files can't be read, as during their renewal, the last ones serve.
+        # If the TLS files can't be read, as during a renewal, keep the last credentials.
         with contextlib.suppress(EvenkeelError):
             servers.credentials = tls.credentials()
         if tls.server_name is not None:

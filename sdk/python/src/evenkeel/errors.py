@@ -1,4 +1,4 @@
-"""The errors of calls, and the failures of single tries."""
+"""The errors of calls, and the failures of single attempts."""
 
 import re
 from collections.abc import Mapping
@@ -28,13 +28,14 @@ Code = Literal[
 
 REFUSED = {"invalid_argument", "failed_precondition", "already_exists", "not_found", "archived"}
 TURNED_AWAY = {"unauthenticated", "permission_denied", "unimplemented"}
-# Servers of release 0.4.0 have their code only in the text.
+# Recognises an Evenkeel server's denial, as opposed to a proxy's, by the code in its text. Servers
+# of release 0.4.0 send no trailer with the code.
 _OWN_REFUSAL = re.compile(": (unauthenticated|token_expired|permission_denied): ")
 _DISTRUST = re.compile("handshake failed|verification (check )?failed|Peer name", re.IGNORECASE)
 
 
 class EvenkeelError(Exception):
-    """A call has failed. `server_code` is the server's own, such as unknown_ledger, or ''."""
+    """A failed call. `server_code` is the server's error code, such as unknown_ledger, or ''."""
 
     def __init__(self, code: Code, message: str, server_code: str = "") -> None:
         super().__init__(code, message, server_code)
@@ -60,7 +61,7 @@ def invalid(message: str) -> NothingDoneError:
 
 @dataclass(frozen=True)
 class Failure:
-    """Says why one try at one server has failed."""
+    """Describes why one attempt at one server has failed."""
 
     code: Code
     text: str
@@ -86,7 +87,7 @@ class Failure:
             code = unbegun
         elif code not in REFUSED | TURNED_AWAY:
             code = "unavailable"
-        # A proxy turns a caller away before it passes anything on.
+        # A proxy that rejects a caller has forwarded nothing.
         is_own = "evenkeel-code" in trailers or _OWN_REFUSAL.search(text)
         is_of_proxy = code in TURNED_AWAY and not is_own
         is_refused = code in REFUSED and "evenkeel-partly-done" not in trailers
@@ -95,17 +96,18 @@ class Failure:
 
     @property
     def is_final(self) -> bool:
-        """No other try would change it."""
+        """Whether a retry would fail in the same way."""
         return self.code in REFUSED or self.code in TURNED_AWAY
 
     @property
     def is_of_one_transfer(self) -> bool:
-        """It says nothing of the other transfers of a batch."""
+        """Whether the failure concerns one transfer of a batch, and says nothing about the rest."""
         return "evenkeel-message" in self.trailers and self.code not in TURNED_AWAY
 
     def to_error(self, may_be_done: bool) -> EvenkeelError:
         server_code = self.trailers.get("evenkeel-code", "")
-        # An invalid request was refused in its earlier tries too, unless those met a newer server.
+        # An invalid request was refused in earlier attempts too, unless they reached a newer
+        # server.
         is_invalid = self.code == "invalid_argument" and "older than your client" not in self.text
         if may_be_done and not (is_invalid and self.nothing_done):
             message = f"{self.text}; it may be booked: ask again with the same id"
@@ -114,4 +116,4 @@ class Failure:
 
 
 CLOSED = Failure("closed", "the client is closed")
-NO_TURN = Failure("overloaded", "the time was over before its turn")
+NO_SLOT = Failure("overloaded", "the time was over before its turn")

@@ -11,9 +11,9 @@ _T = TypeVar("_T")
 
 
 class LoopThread:
-    """Wakes its loop once for all calls that have come meanwhile.
+    """A thread with an event loop, which is woken once for all calls that have queued up.
 
-    asyncio's run_coroutine_threadsafe wakes it for each, which makes for smaller batches.
+    asyncio's run_coroutine_threadsafe wakes the loop for each call, which gives smaller batches.
     """
 
     def __init__(self) -> None:
@@ -23,7 +23,7 @@ class LoopThread:
         threading.Thread(target=self.loop.run_forever, name="evenkeel-client", daemon=True).start()
 
     def run(self, work: Coroutine[Any, Any, _T]) -> _T:
-        """Waits for the work on the caller's thread. An interrupt cancels it."""
+        """Runs a coroutine on the loop, and blocks until it ends. An interrupt cancels it."""
         tasks: list[asyncio.Task[_T]] = []
         running = threading.Lock()
         running.acquire()

@@ -10,7 +10,7 @@ from decimal import Decimal
 from .errors import invalid
 
 AMOUNT_ALL = 2**128 - 1
-"""As the amount of a post or a balancing transfer, this means all."""
+"""Means "all" as the amount of a post or a balancing transfer."""
 
 _PARTY_MAX = 2**64 - 3
 
@@ -18,7 +18,7 @@ _PARTY_MAX = 2**64 - 3
 class _Ids:
     def __init__(self) -> None:
         self.reset()
-        # A child would count on from the same id as its parent.
+        # After a fork, the child would otherwise count on from the same id as its parent.
         if hasattr(os, "register_at_fork"):
             os.register_at_fork(after_in_child=self.reset)
 
@@ -30,12 +30,12 @@ _IDS = _Ids()
 
 
 def new_id() -> int:
-    """Gives an id for a transfer or an order: 48 bits of milliseconds and 80 random bits.
+    """Returns an id for a transfer or a loan order: 48 bits of milliseconds and 80 random bits.
 
     Ids ascend. Store one before its first use, so that it can be sent again after a crash.
     """
     now = time.time_ns() // 1_000_000 << 80
-    # Drawing lets other threads run. Under the lock, they would all queue up behind it.
+    # Draw outside the lock: drawing lets other threads run, which would all queue up behind it.
     drawn = now | secrets.randbits(80) if now > _IDS.last else 0
     with _IDS.lock:
         _IDS.last = drawn if now > _IDS.last else _IDS.last + 1
@@ -43,7 +43,10 @@ def new_id() -> int:
 
 
 def account_id(party: int | None = None) -> int:
-    """Gives an id for an account of this party, or of a new one. Its accounts lie in one unit."""
+    """Returns a new id for an account of this party (customer), or of a new, random party.
+
+    All of a party's accounts are in one unit.
+    """
     if party is None:
         party = 1 + secrets.randbelow(_PARTY_MAX)
     if not 1 <= checked("party", party) <= _PARTY_MAX:
@@ -52,7 +55,7 @@ def account_id(party: int | None = None) -> int:
 
 
 def amount(value: Decimal | str, scale: int) -> int:
-    """Gives an amount in the smallest unit, such as 1250 for '12.50' at scale 2, unrounded."""
+    """Converts a decimal to minor units, such as '12.50' to 1250 at scale 2. It never rounds."""
     text = f"{value:f}" if isinstance(value, Decimal) else value
     found = isinstance(text, str) and re.fullmatch(r"([0-9]{1,39})(?:\.(?=.)([0-9]*?)0*)?", text)
     if not found or len(found[2] or "") > scale:
@@ -62,12 +65,12 @@ def amount(value: Decimal | str, scale: int) -> int:
 
 
 def to_bytes(value: int, name: str = "number") -> bytes:
-    """Gives a number as the generated messages have it."""
+    """Encodes an id or amount as the big-endian bytes of a generated protobuf message."""
     return checked(name, value).to_bytes((value.bit_length() + 7) // 8, "big")
 
 
 def from_bytes(value: bytes) -> int:
-    """Reads a number of a generated message."""
+    """Decodes an id or amount from the big-endian bytes of a generated protobuf message."""
     return int.from_bytes(value, "big")
 
 

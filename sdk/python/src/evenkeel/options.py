@@ -16,13 +16,13 @@ _ADDRESS = re.compile(r"(\[[0-9a-fA-F:.]+]|[\w.-]+):[1-9]\d{0,4}")
 
 @dataclass(frozen=True)
 class Tls:
-    """Names PEM files, which are read for each new connection. The default CAs are gRPC's."""
+    """TLS settings. The PEM files are reread for each new connection. Default CAs are gRPC's."""
 
     ca_file: str | Path | None = None
     cert_file: str | Path | None = None
     key_file: str | Path | None = None
     server_name: str | None = None
-    """Each server's certificate must bear this name. The default is the host of its address."""
+    """The name that each server's certificate must bear. The default is its address's host."""
 
     def credentials(self) -> grpc.ChannelCredentials:
         if (self.cert_file is None) != (self.key_file is None):
@@ -33,7 +33,11 @@ class Tls:
 
 @dataclass(frozen=True)
 class Promotion:
-    """The cluster has a successor. Send again what was answered from `resend_from` on."""
+    """Reports that a successor has replaced the cluster after a disaster.
+
+    The successor may have lost the results with a timestamp from `resend_from` on, so send those
+    requests again.
+    """
 
     cluster_id: str
     former_cluster_id: str
@@ -44,20 +48,20 @@ class Options(TypedDict, total=False):
     """The keyword arguments of both clients. Times are in seconds."""
 
     cluster_id: str | None
-    """Servers of other clusters refuse the client. The default is the one that answers first."""
+    """The expected cluster's id. Other clusters refuse the client. Default: the first to answer."""
     timeout: float
-    """A call is retried for this long. The default is 60."""
+    """How long a call is retried. The default is 60."""
     silence_timeout: float
-    """A server that says nothing for this long is left for the next. The default is 1."""
+    """How long a server may be silent before the client fails over. The default is 1."""
     max_pending: int
-    """A call fails with 'overloaded' while so many are unanswered. The default is 65,536."""
+    """The limit on unanswered calls. Further ones fail with 'overloaded'. The default is 65,536."""
     tls: Tls | None
     token: Callable[[], str] | None
-    """Gives a JWT. It is called in a thread for each new connection, as after a refusal."""
+    """Returns a JWT. Called in a thread for each new connection, so also after a refused token."""
     traceparent: Callable[[], str | None]
-    """Gives the W3C traceparent of the code that makes a call."""
+    """Returns the W3C traceparent of the code that makes a call, or None."""
     on_promotion: Callable[[Promotion], object]
-    """The default logs a warning."""
+    """Called when a disaster promotion has replaced the cluster. The default logs a warning."""
 
 
 def with_defaults(given: Options) -> Options:

@@ -11,7 +11,7 @@ from .v1 import ledger_pb2 as pb
 
 
 class _Missing(int):
-    """An amount that was left out. It is an int, so that one that was read needs no check."""
+    """Marks an amount that was left out. It is an int, so that `amount` needs no check for None."""
 
 
 _MISSING = _Missing()
@@ -50,7 +50,7 @@ class _Record:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Account(_Record):
-    """Reads set the fields from `debits_pending` on."""
+    """An account to create, or one that was read. Only reads set the balances and `available`."""
 
     debits_pending: int = 0
     debits_posted: int = 0
@@ -70,7 +70,11 @@ class Account(_Record):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Transfer(_Record):
-    """`amount` counts the smallest unit, and `timeout` seconds. Reads set the last two fields."""
+    """A transfer to book, or one that was read.
+
+    `amount` is in minor units, and `timeout` in seconds. Only reads set `pending_state` and
+    `expires_timestamp`.
+    """
 
     debit_account_id: int = 0
     credit_account_id: int = 0
@@ -88,11 +92,11 @@ class Transfer(_Record):
 
     def to_message(self) -> pb.Transfer:
         shared = self._shared()
-        # A void, a block and a transfer that only closes an account need no amount.
+        # A void, an account block (freeze) and a transfer that closes an account need no amount.
         is_missing = isinstance(self.amount, _Missing)
         if is_missing and not self.flags & _WITHOUT_AMOUNT:
             raise invalid("amount: missing")
-        # By its one byte, a post of 0 differs from a forgotten amount.
+        # 0 is sent as one zero byte, so that a post of 0 differs from a forgotten amount.
         amount = b"" if is_missing else to_bytes(self.amount, "amount") or b"\0"
         return pb.Transfer(
             debit_account_id=to_bytes(self.debit_account_id, "debit_account_id"),
@@ -119,7 +123,7 @@ class Balances:
 
 @dataclass(frozen=True, slots=True)
 class Booking:
-    """A row of a statement or a query. It has `balances` only if the request asked for them."""
+    """A transfer as a statement or query returns it. `balances` is None unless it was requested."""
 
     transfer: Transfer
     booked_timestamp: int

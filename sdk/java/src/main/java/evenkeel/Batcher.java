@@ -15,31 +15,39 @@ import java.util.Set;
 import java.util.concurrent.Future;
 
 /**
- * Combines single transfers. One is sent at once unless earlier batches are unanswered, and those
- * that come meanwhile make the next. Each batch is a SubmitTransfers call with one {@code bundle},
- * whose transfers the server books and answers apart.
+ * Coalesces single transfers into batches. A transfer is sent at once unless earlier batches are
+ * unanswered, and the transfers that arrive meanwhile form the next batch. Each batch is a
+ * SubmitTransfers call with one {@code bundle} message, whose transfers the server books and
+ * answers independently.
  */
 final class Batcher {
-  /** So many batches may be without any answer. One counts as such for FRESH_MS at most. */
+  /**
+   * The number of slots for fresh batches, which have no response yet. A batch frees its slots with
+   * its first response, or after FRESH_MS.
+   */
   private static final int FRESH_MAX = 2;
 
   private static final long FRESH_MS = 50;
 
   /**
-   * A batch of this size takes all their places, unless it is full. Otherwise the first callers
-   * that come back from a large batch would each get a call of their own.
+   * The size from which a batch takes all slots, unless more transfers are still queued. Otherwise
+   * the first callers to return from a large batch would each get a call of their own.
    */
   private static final int LARGE = 16;
 
-  /** A busy executor holds the next batch up for this long at most. */
+  /** The longest time that the next batch waits for the executor to deliver results. */
   private static final long HANDING_OUT_MS_MAX = 2;
 
-  /** Beyond this many, as while a unit is down, the rest of the oldest goes with the next. */
+  /**
+   * The limit on unfinished batches. At the limit, as while a unit is down, the oldest batch is
+   * cancelled and its unanswered transfers join the next.
+   */
   private static final int OPEN_MAX = 256;
 
-  /** A transfer takes its own size, and at most so much more in a request. */
+  /** The size at which a batch is full. */
   private static final int BATCH_BYTES_MAX = 768 << 10;
 
+  /** An upper bound of a transfer's overhead in a request, beyond its encoded size. */
   private static final int TRANSFER_BYTES = 256;
 
   private record Entry(evenkeel.v1.Transfer transfer, Waiter<CreateTransferResult> waiter) {}
@@ -60,7 +68,7 @@ final class Batcher {
     flushSoon();
   }
 
-  /** Transfers that are already on their way to the loop come first. */
+  /** Schedules a flush behind the loop's queued tasks, so that their transfers join the batch. */
   private void flushSoon() {
     if (!isFlushDue && fresh < FRESH_MAX) {
       isFlushDue = true;
@@ -83,9 +91,9 @@ final class Batcher {
       }
       Batch batch = new Batch(entries);
       open.add(batch);
-      batch.places = entries.size() >= LARGE && queue.isEmpty() ? FRESH_MAX : 1;
-      fresh += batch.places;
-      batch.freshness = servers.after(FRESH_MS, batch::makeRoom);
+      batch.slots = entries.size() >= LARGE && queue.isEmpty() ? FRESH_MAX : 1;
+      fresh += batch.slots;
+      batch.freshness = servers.after(FRESH_MS, batch::freeSlots);
       batch.start();
     }
   }
@@ -95,11 +103,11 @@ final class Batcher {
   }
 
   private final class Batch extends Call<CreateTransfersRequest, CreateTransfersResponse> {
-    /** The server numbers these from 0 in each try. */
+    /** The batch's transfers. Responses refer to them by index, counted from 0 in each attempt. */
     private List<Entry> entries;
 
     private int unanswered;
-    private int places;
+    private int slots;
     private Future<?> freshness;
 
     Batch(List<Entry> entries) {
@@ -141,12 +149,12 @@ final class Batcher {
         unanswered -= waiter.isDone ? 0 : 1;
         waiter.complete(answer.getResults(i));
       }
-      if (places == 1) {
-        makeRoom();
+      if (slots == 1) {
+        freeSlots();
       } else {
-        // The callers get their results first, so that their next transfers share a batch.
-        servers.runForUser(() -> servers.loop.execute(this::makeRoom));
-        servers.after(HANDING_OUT_MS_MAX, this::makeRoom);
+        // Deliver the results first, so that the callers' next transfers share a batch.
+        servers.runForUser(() -> servers.loop.execute(this::freeSlots));
+        servers.after(HANDING_OUT_MS_MAX, this::freeSlots);
       }
     }
 
@@ -170,8 +178,8 @@ final class Batcher {
     }
 
     /**
-     * A refusal may be for the sake of one transfer, so the batch is halved until that is alone.
-     * The halves wait for their turn as other calls do.
+     * Fails the unanswered transfers. If a single one may have caused the failure, it bisects the
+     * batch instead, until that transfer is alone. The halves count against the concurrency limit.
      */
     @Override
     void fail(Failure failure) {
@@ -195,13 +203,13 @@ final class Batcher {
       }
     }
 
-    /** Stops the batch, and gives the transfers that still wait. */
+    /** Stops the batch, and returns its unanswered transfers. */
     private List<Entry> end() {
       List<Entry> rest = waiting();
       rest.forEach(one -> one.waiter.wasUnanswered |= mayBeDone());
       stop();
       leave();
-      makeRoom();
+      freeSlots();
       return rest;
     }
 
@@ -211,11 +219,11 @@ final class Batcher {
       }
     }
 
-    private void makeRoom() {
+    private void freeSlots() {
       if (freshness != null) {
         freshness.cancel(false);
         freshness = null;
-        fresh -= places;
+        fresh -= slots;
         flushSoon();
       }
     }

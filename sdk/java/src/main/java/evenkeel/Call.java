@@ -9,9 +9,15 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Pattern;
 
-/** Tries a request at one server after the other, until one answers or the call is stopped. */
+/**
+ * Tries a request at one server after another, with backoff, until one answers or the call is
+ * stopped.
+ */
 abstract class Call<Q, R> {
-  /** A server ends a request of the service Ledger after 10 s by itself. */
+  /**
+   * The timeout of one attempt at a call of the service Ledger. A server gives up after 10 s by
+   * itself.
+   */
   static final long STALL_MS = 15_000;
 
   private static final Pattern BATCHES =
@@ -19,7 +25,7 @@ abstract class Call<Q, R> {
 
   final Servers servers;
 
-  /** The reason for which the call would fail if its time were over now. */
+  /** The failure to report if the call timed out now. */
   Failure lastFailure = Failure.unsent(Code.OVERLOADED, "the client has too many calls under way");
 
   ClientCall<Q, R> current;
@@ -34,45 +40,50 @@ abstract class Call<Q, R> {
   private int strangers;
   private int tokenRefusals;
 
-  /** A server has named these, which are asked before the next of the client's own. */
+  /**
+   * Addresses that a server has redirected to. They are tried before the next configured server.
+   */
   private List<String> named = List.of();
 
   private Future<?> pause;
 
   Call(Servers servers, MethodDescriptor<Q, R> method) {
     this.servers = servers;
-    // On the wire, every call here is one request and any number of answers.
+    // On the wire, every call here is one request and any number of responses.
     this.method = method.toBuilder().setType(MethodDescriptor.MethodType.SERVER_STREAMING).build();
   }
 
-  /** Gives the request of the next try, and adds its headers. */
+  /** Returns the request for the next attempt, and adds its headers. */
   abstract Q request(Metadata headers);
 
-  /** A try ends after this long, or for 0 never. */
+  /** Returns the timeout of one attempt, or 0 for none. */
   abstract long timeoutMs();
 
   abstract void onMessage(R message);
 
-  /** A try has ended without an error. Gives why another is needed, or null. */
+  /**
+   * Called when an attempt ends without an error. Returns the failure that requires another
+   * attempt, or null if the call is complete.
+   */
   abstract Failure onEnd();
 
-  /** The call has stopped, and no other try would help. */
+  /** Called when the call has failed for good and is stopped. */
   abstract void fail(Failure failure);
 
-  /** Tells whether a try that has failed so may have booked something. */
+  /** Whether an attempt that ended with this failure may have booked something. */
   boolean mayHaveBooked(Failure failure) {
     return !failure.nothingDone();
   }
 
-  /** A try has failed, and is yet to be counted. */
+  /** Called when an attempt has failed, before the failure is counted. */
   void tried() {}
 
-  /** Tells whether another try is made after this pause. */
+  /** Whether to make another attempt after this pause. */
   boolean goesOn(long pauseMs) {
     return true;
   }
 
-  /** So many answers are taken before the call asks for more. */
+  /** Returns the number of responses that an attempt requests at first (gRPC flow control). */
   int window() {
     return Integer.MAX_VALUE;
   }
@@ -81,7 +92,7 @@ abstract class Call<Q, R> {
     return wasUnanswered || current != null;
   }
 
-  /** Counts the failures anew, from the present server on. */
+  /** Resets the failure counts, and so the backoff, while staying with the current server. */
   final void forgetFailures() {
     first += failures;
     failures = 0;
@@ -147,7 +158,7 @@ abstract class Call<Q, R> {
     wasUnanswered |= mayHaveBooked(failure);
     lastFailure = failure;
     strangers = failure.isOfStranger() ? strangers + 1 : 0;
-    // A new token is tried at the same server, and then at each other, which may have newer keys.
+    // Try a new token at the same server, and then at each other server, which may have newer keys.
     boolean renews = failure.code() == Code.UNAUTHENTICATED && servers.options.token != null;
     if (renews && ++tokenRefusals == 1) {
       connect();
@@ -169,7 +180,8 @@ abstract class Call<Q, R> {
   }
 
   /**
-   * There is none until all servers were asked. It is partly random, so that clients spread out.
+   * Returns the exponential backoff before the next attempt, with jitter. It is 0 until all {@code
+   * count} servers were tried, unless an overloaded server has asked for a pause.
    */
   private long pauseMs(long pushbackMs, int count) {
     double share = ThreadLocalRandom.current().nextDouble(0.5, 1);

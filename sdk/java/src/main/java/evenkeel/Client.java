@@ -35,7 +35,7 @@ public final class Client implements AutoCloseable {
   private final Requests requests;
   private final long timeoutMs;
 
-  /** Takes the servers as host:port, the nearest first. It connects with the first call. */
+  /** Takes the servers as host:port, the nearest first. The client connects on its first call. */
   public Client(String... addresses) {
     this(new Options(List.of(addresses)));
   }
@@ -49,17 +49,20 @@ public final class Client implements AutoCloseable {
     timeoutMs = timeout.toMillis();
   }
 
-  /** Gives a view of this client whose calls have another timeout. */
+  /** Returns a client that shares this one's connections, but whose calls have another timeout. */
   public Client withTimeout(Duration timeout) {
     return new Client(requests, Options.positive("timeout", timeout));
   }
 
-  /** Books one transfer, in a batch with those of other callers. It succeeds or fails alone. */
+  /**
+   * Books one transfer, batched with the transfers of other callers. It succeeds or fails
+   * independently of them.
+   */
   public CompletableFuture<Result<TransferStatus>> transfer(NewTransfer transfer) {
     return map(requests.transfer(transfer.toMessage(), timeoutMs), Result::of);
   }
 
-  /** Books up to 8,190 transfers in their order, such as a chain. */
+  /** Books up to 8,190 transfers in the given order. Use it for a chain of linked transfers. */
   public CompletableFuture<List<Result<TransferStatus>>> createTransfers(List<NewTransfer> all) {
     var request = CreateTransfersRequest.newBuilder();
     all.forEach(one -> request.addTransfers(one.toMessage()));
@@ -77,7 +80,7 @@ public final class Client implements AutoCloseable {
         answer -> answer.getResultsList().stream().map(Result::of).toList());
   }
 
-  /** Gives those of the accounts that exist. */
+  /** Returns the accounts with these ids, leaving out those that do not exist. */
   public CompletableFuture<List<Account>> lookupAccounts(List<BigInteger> ids) {
     var request = LookupAccountsRequest.newBuilder().addAllIds(bytesOf(ids));
     return map(
@@ -85,7 +88,7 @@ public final class Client implements AutoCloseable {
         answer -> answer.getAccountsList().stream().map(Account::of).toList());
   }
 
-  /** Gives those of the transfers that exist, without their notes. */
+  /** Returns the transfers with these ids, without notes, leaving out those that do not exist. */
   public CompletableFuture<List<Transfer>> lookupTransfers(List<BigInteger> ids) {
     var request = LookupTransfersRequest.newBuilder().addAllIds(bytesOf(ids));
     return map(
@@ -93,7 +96,10 @@ public final class Client implements AutoCloseable {
         answer -> answer.getTransfersList().stream().map(Transfer::of).toList());
   }
 
-  /** Gives all rows of a statement. The stream waits for each page, whose size is the limit. */
+  /**
+   * Returns all matching transfers of one account. The stream blocks to fetch each page. The
+   * request's limit is the page size.
+   */
   public Stream<Booking> accountTransfers(GetAccountTransfersRequest request) {
     var method = LedgerGrpc.getGetAccountTransfersMethod();
     return pages(
@@ -103,7 +109,10 @@ public final class Client implements AutoCloseable {
         .flatMap(page -> page.getTransfersList().stream().map(Client::bookingOf));
   }
 
-  /** Gives all transfers that meet the conditions, as {@link #accountTransfers} does. */
+  /**
+   * Returns all matching transfers. The stream blocks to fetch each page. The request's limit is
+   * the page size.
+   */
   public Stream<Booking> queryTransfers(QueryTransfersRequest request) {
     var method = LedgerGrpc.getQueryTransfersMethod();
     return pages(
@@ -114,7 +123,10 @@ public final class Client implements AutoCloseable {
         .map(row -> new Booking(Transfer.of(row.getTransfer()), row.getBookedTimestamp(), null));
   }
 
-  /** Gives all accounts that meet the conditions, as {@link #accountTransfers} does. */
+  /**
+   * Returns all matching accounts. The stream blocks to fetch each page. The request's limit is the
+   * page size.
+   */
   public Stream<Account> queryAccounts(QueryAccountsRequest request) {
     var method = LedgerGrpc.getQueryAccountsMethod();
     return pages(
@@ -124,7 +136,10 @@ public final class Client implements AutoCloseable {
         .flatMap(page -> page.getAccountsList().stream().map(Account::of));
   }
 
-  /** Follows a unit's events across failures, each once, until the stream is closed. */
+  /**
+   * Streams a unit's events, each exactly once, and resumes after a failover. Close the stream to
+   * end the watch.
+   */
   public Stream<WatchEventsResponse> watch(WatchEventsRequest request) {
     Watch watch = requests.watch(request, timeoutMs);
     return Stream.generate(watch::next)
@@ -132,7 +147,7 @@ public final class Client implements AutoCloseable {
         .onClose(() -> requests.unwatch(watch));
   }
 
-  /** Makes any call with one answer, such as {@code BankGrpc.getOpenLoanMethod()}. */
+  /** Makes any unary call, such as {@code BankGrpc.getOpenLoanMethod()}, with retries. */
   public <Q, R> CompletableFuture<R> call(MethodDescriptor<Q, R> method, Q request) {
     if (method.getType() != MethodDescriptor.MethodType.UNARY) {
       throw NothingDoneException.invalid(method.getFullMethodName() + " is a stream");
@@ -140,13 +155,16 @@ public final class Client implements AutoCloseable {
     return requests.call(method, Objects.requireNonNull(request), timeoutMs);
   }
 
-  /** Ends the connections. Calls under way fail, so wait for them first. */
+  /** Closes the connections. Calls in progress fail, so wait for them first. */
   @Override
   public void close() {
     requests.close();
   }
 
-  /** Unlike thenApply, this hands a failure on as it is, and a cancellation back. */
+  /**
+   * Maps a future's value. Unlike thenApply, it passes a failure on unwrapped, and propagates a
+   * cancellation to the source.
+   */
   private static <A, B> CompletableFuture<B> map(CompletableFuture<A> source, Function<A, B> to) {
     CompletableFuture<B> mapped = new CompletableFuture<>();
     source.whenComplete(

@@ -19,12 +19,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * A channel to one server, which lives until its first failure. It carries requests only once the
- * server has answered a probe, so a request that is given up before that was certainly not sent.
- * gRPC's keepalive needs 10 s to notice a frozen server, so the probe is repeated while calls wait.
+ * A gRPC channel to one server, which is discarded at its first failure. It carries requests only
+ * once the server has answered a health probe, so a request that is abandoned before that was
+ * certainly not sent. The probe is repeated as a keepalive while calls wait, because gRPC's own
+ * keepalive needs 10 s to notice a frozen server.
  */
 final class Connection {
-  /** A health check's answer has this form on the wire, and so has its empty request. */
+  /**
+   * Encodes gRPC's health check without its generated classes: both the response and the empty
+   * request have the wire format of an Int32Value.
+   */
   private static final MethodDescriptor.Marshaller<Int32Value> HEALTH =
       ProtoUtils.marshaller(Int32Value.getDefaultInstance());
 
@@ -36,10 +40,16 @@ final class Connection {
   private static final int NOT_SERVING = 2;
   private static final int ANSWER_BYTES_MAX = 16 << 20;
 
-  /** A JVM's first connection loads gRPC's classes, which must not pass for a silent server. */
+  /**
+   * True until the JVM's first health probe has ended. Until then connections get longer to open,
+   * because loading gRPC's classes must not be mistaken for a silent server.
+   */
   private static volatile boolean isCold = true;
 
-  /** This completes on the loop: with null once the server has answered, or with why it has not. */
+  /**
+   * Completes on the loop thread: with null once the server has answered the first health probe, or
+   * else with the failure.
+   */
   final CompletableFuture<Failure> greeted = new CompletableFuture<>();
 
   private final Servers servers;
@@ -109,7 +119,10 @@ final class Connection {
         });
   }
 
-  /** A channel that has lost its transport might reach another server with the next one. */
+  /**
+   * Whether new calls may use the connection. False once the channel has lost its transport,
+   * because a reconnect might reach another server.
+   */
   boolean isUsable() {
     if (greeted.isDone() && !isRetired && channel.getState(false) != ConnectivityState.READY) {
       retire();
@@ -117,7 +130,7 @@ final class Connection {
     return !isRetired;
   }
 
-  /** Tells whether the server says so in time, or a proxy refuses the question. */
+  /** Probes the server's health. True if it is serving, or a proxy rejects the probe. */
   CompletableFuture<Boolean> isServing() {
     CompletableFuture<Failure> probed = new CompletableFuture<>();
     greeted.thenAccept(
@@ -131,7 +144,7 @@ final class Connection {
     return probed.thenApply(end -> (end == null || end.isFinal()) && health != NOT_SERVING);
   }
 
-  /** Sends one request. {@code onEnd} gets null if the call has ended well. 0 is no timeout. */
+  /** Sends one request. {@code onEnd} gets null on success. A timeout of 0 means none. */
   <Q, R> ClientCall<Q, R> send(
       MethodDescriptor<Q, R> method,
       Q request,
@@ -188,7 +201,7 @@ final class Connection {
     if (closedBecause != null) {
       return Failure.unanswered(closedBecause);
     }
-    // The next connection has a new token, and reads the certificates again.
+    // Retire the connection if a new one may help: it gets a new token and rereads certificates.
     Status.Code code = status.getCode();
     boolean isOfConnection = Failure.get(trailers, "evenkeel-code").matches("|certificate_lapsed");
     isRetired |= code == Status.Code.UNAUTHENTICATED;
@@ -214,7 +227,7 @@ final class Connection {
     }
   }
 
-  /** Probes the server, and closes the connection if that stays silent. */
+  /** Sends a keepalive probe, and closes the connection if the server stays silent. */
   private void expectLife(Consumer<Failure> onEnd) {
     long askedMs = Servers.nowMs();
     probe(

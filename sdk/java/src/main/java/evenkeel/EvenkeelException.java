@@ -1,6 +1,6 @@
 package evenkeel;
 
-/** A call has failed. Its class tells whether it may have changed the books. */
+/** The failure of a call. The subclass shows whether the call may have changed the ledger. */
 public abstract sealed class EvenkeelException extends RuntimeException
     permits NothingDoneException, OutcomeUnknownException {
   private static final long serialVersionUID = 1;
@@ -37,7 +37,7 @@ public abstract sealed class EvenkeelException extends RuntimeException
     return code;
   }
 
-  /** The server's own stable code, such as {@code unknown_ledger}, or "" if it gave none. */
+  /** The server's stable error code, such as {@code unknown_ledger}, or "" if it sent none. */
   public String serverCode() {
     return serverCode;
   }

@@ -10,7 +10,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLHandshakeException;
 
-/** Says why one try at one server has failed. */
+/** Describes why one attempt at one server has failed. */
 record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
   private static final Set<Code> TURNED_AWAY =
       EnumSet.of(Code.UNAUTHENTICATED, Code.PERMISSION_DENIED, Code.UNIMPLEMENTED);
@@ -22,7 +22,10 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
           Code.NOT_FOUND,
           Code.ARCHIVED);
 
-  /** Servers of release 0.4.0 have their code only in the text. */
+  /**
+   * Recognises an Evenkeel server's denial, as opposed to a proxy's, by the code in its text.
+   * Servers of release 0.4.0 send no trailer with the code.
+   */
   private static final Pattern OWN_REFUSAL =
       Pattern.compile(": (unauthenticated|token_expired|permission_denied): ");
 
@@ -38,7 +41,7 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
     String text = address + ": " + Objects.toString(status.getDescription(), status.toString());
     Throwable cause = status.getCause();
     Code code = codeOf(status, trailers);
-    // A proxy turns a caller away before it passes anything on.
+    // A proxy that rejects a caller has forwarded nothing.
     boolean isOwn = !get(trailers, "evenkeel-code").isEmpty() || OWN_REFUSAL.matcher(text).find();
     boolean isOfProxy = TURNED_AWAY.contains(code) && !isOwn;
     boolean isRefused = REFUSED.contains(code) && get(trailers, "evenkeel-partly-done").isEmpty();
@@ -85,33 +88,33 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
     return Objects.toString(metadata.get(key(name)), "");
   }
 
-  /** One transfer of a batch may have caused it. */
+  /** Whether a single transfer of a batch may have caused the failure. */
   boolean isOfContent() {
     return REFUSED.contains(code) || code == Code.PERMISSION_DENIED;
   }
 
-  /** No other try would change it. */
+  /** Whether a retry would fail in the same way. */
   boolean isFinal() {
     return REFUSED.contains(code) || TURNED_AWAY.contains(code);
   }
 
-  /** The server at this address is not one of the client's cluster. */
+  /** Whether the server belongs to another cluster, or its certificate is not trusted. */
   boolean isOfStranger() {
     return code == Code.OTHER_CLUSTER || code == Code.UNTRUSTED_SERVER;
   }
 
-  /** It tells of one transfer of a batch, and nothing of the others. */
+  /** Whether the failure concerns one transfer of a batch, and says nothing about the rest. */
   boolean isOfOneTransfer() {
     return !get(trailers, "evenkeel-message").isEmpty() && !TURNED_AWAY.contains(code);
   }
 
-  /** An overloaded server asks for this pause. */
+  /** Returns the pause that an overloaded server has asked for, or 0. */
   long pushbackMs() {
     String text = get(trailers, "grpc-retry-pushback-ms");
     return text.matches("\\d{1,9}") ? Long.parseLong(text) : 0;
   }
 
-  /** These servers have the unit that this one lacks. */
+  /** Returns the addresses that the server redirects to, because it has no replica of the unit. */
   List<String> servers() {
     return List.of(get(trailers, "evenkeel-servers").split(",")).stream()
         .filter(Options::isAddress)
@@ -121,7 +124,7 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
 
   EvenkeelException toException(boolean mayBeDone) {
     String serverCode = get(trailers, "evenkeel-code");
-    // An invalid request was refused in its earlier tries too, unless those met a newer server.
+    // An invalid request was refused in earlier attempts too, unless those reached a newer server.
     boolean isInvalid = code == Code.INVALID_ARGUMENT && !text.contains("older than your client");
     return mayBeDone && !(isInvalid && nothingDone)
         ? new OutcomeUnknownException(serverCode, text)

@@ -3,7 +3,7 @@ package evenkeel;
 import java.math.BigInteger;
 import java.security.SecureRandom;
 
-/** Makes ids. Store one before its first use, so that it can be sent again after a crash. */
+/** Generates ids. Store one before its first use, so that it can be sent again after a crash. */
 public final class Ids {
   private static final SecureRandom RANDOM = new SecureRandom();
   private static final BigInteger PARTY_MAX =
@@ -13,7 +13,8 @@ public final class Ids {
   private Ids() {}
 
   /**
-   * Gives an id for a transfer or an order: 48 bits of milliseconds and 80 random bits, ascending.
+   * Returns an id for a transfer or a loan order: 48 bits of milliseconds and 80 random bits. Ids
+   * ascend.
    */
   public static synchronized BigInteger next() {
     BigInteger now = BigInteger.valueOf(System.currentTimeMillis()).shiftLeft(80);
@@ -21,12 +22,12 @@ public final class Ids {
     return last;
   }
 
-  /** Gives an id for an account of a new, random party. */
+  /** Returns an id for an account of a new, random party (customer). */
   public static BigInteger account() {
     return account(new BigInteger(64, RANDOM).mod(PARTY_MAX).add(BigInteger.ONE));
   }
 
-  /** Gives an id for an account of this party, whose accounts all lie in one unit. */
+  /** Returns a new id for an account of this party (customer). All its accounts are in one unit. */
   public static BigInteger account(BigInteger party) {
     if (party.signum() <= 0 || party.compareTo(PARTY_MAX) > 0) {
       throw NothingDoneException.invalid("party: " + party + ", must be from 1 to 2^64-3");

@@ -38,7 +38,7 @@ public final class NewAccount {
     return this;
   }
 
-  /** All 64 bits are stored, and the ledger reads them as unsigned. */
+  /** Sets the 64-bit user data. All 64 bits are stored, and the ledger reads them as unsigned. */
   public NewAccount userData64(long value) {
     message.setUserData64(value);
     return this;
@@ -49,13 +49,13 @@ public final class NewAccount {
     return this;
   }
 
-  /** Only for an import, in nanoseconds since 1970. */
+  /** Sets the past creation time of an imported account, in nanoseconds since 1970. */
   public NewAccount timestamp(long value) {
     message.setTimestamp(unsigned("timestamp", value, 63));
     return this;
   }
 
-  /** Gives the generated message. */
+  /** Returns the account as a generated protobuf message. */
   public evenkeel.v1.Account toMessage() {
     return message.build();
   }

@@ -10,7 +10,10 @@ import java.math.BigInteger;
 
 /** A transfer to create. A setter throws {@link NothingDoneException} for a bad number. */
 public final class NewTransfer {
-  /** A void, a block and a transfer that only closes an account need no amount. */
+  /**
+   * The flags of the transfers that need no amount: a void, an account block (freeze), and a
+   * transfer that only closes an account.
+   */
   private static final int WITHOUT_AMOUNT =
       TransferFlag.TRANSFER_FLAG_VOID_PENDING_TRANSFER_VALUE
           | TransferFlag.TRANSFER_FLAG_CLOSING_DEBIT_VALUE
@@ -34,7 +37,7 @@ public final class NewTransfer {
     return this;
   }
 
-  /** In the smallest unit of the currency. {@link Numbers#amount} converts decimals. */
+  /** Sets the amount, in minor units of the currency. {@link Numbers#amount} converts decimals. */
   public NewTransfer amount(BigInteger value) {
     message.setAmount(toBytes("amount", value));
     return this;
@@ -49,7 +52,7 @@ public final class NewTransfer {
     return this;
   }
 
-  /** A pending transfer expires after so many seconds. */
+  /** Sets the seconds after which a pending transfer expires. 0 means never. */
   public NewTransfer timeout(long value) {
     message.setTimeout(toUint32("timeout", value));
     return this;
@@ -83,7 +86,7 @@ public final class NewTransfer {
     return this;
   }
 
-  /** All 64 bits are stored, and the ledger reads them as unsigned. */
+  /** Sets the 64-bit user data. All 64 bits are stored, and the ledger reads them as unsigned. */
   public NewTransfer userData64(long value) {
     message.setUserData64(value);
     return this;
@@ -94,13 +97,16 @@ public final class NewTransfer {
     return this;
   }
 
-  /** Only for an import, in nanoseconds since 1970. */
+  /** Sets the past booking time of an imported transfer, in nanoseconds since 1970. */
   public NewTransfer timestamp(long value) {
     message.setTimestamp(unsigned("timestamp", value, 63));
     return this;
   }
 
-  /** Gives the generated message. */
+  /**
+   * Returns the transfer as a generated protobuf message. Throws if it needs an amount and has
+   * none.
+   */
   public evenkeel.v1.Transfer toMessage() {
     if (message.getAmount().isEmpty() && (message.getFlags() & WITHOUT_AMOUNT) == 0) {
       throw NothingDoneException.invalid("amount: missing");

@@ -8,12 +8,15 @@ import java.math.BigInteger;
 
 /** Converts ids and amounts, which are unsigned 128-bit integers. */
 public final class Numbers {
-  /** As the amount of a post or a balancing transfer, this means all. */
+  /** 2^128-1, which means "all" as the amount of a post or a balancing transfer. */
   public static final BigInteger MAX = BigInteger.ONE.shiftLeft(128).subtract(BigInteger.ONE);
 
   private Numbers() {}
 
-  /** Gives an amount in the smallest unit, such as 1250 for 12.50 at scale 2. It never rounds. */
+  /**
+   * Converts a decimal to minor units, such as 12.50 to 1250 at scale 2. Throws instead of
+   * rounding.
+   */
   public static BigInteger amount(BigDecimal value, int scale) {
     BigDecimal minor = value.scaleByPowerOfTen(scale).stripTrailingZeros();
     if (minor.scale() > 0 || minor.precision() - minor.scale() > 39) {
@@ -22,12 +25,12 @@ public final class Numbers {
     return checked("amount", minor.toBigInteger());
   }
 
-  /** Gives a number as the generated messages have it. */
+  /** Encodes an id or amount as the big-endian bytes of a generated protobuf message. */
   public static ByteString toBytes(BigInteger value) {
     return toBytes("number", value);
   }
 
-  /** Reads a number of a generated message. */
+  /** Decodes an id or amount from the big-endian bytes of a generated protobuf message. */
   public static BigInteger fromBytes(ByteString bytes) {
     return new BigInteger(1, bytes.toByteArray());
   }

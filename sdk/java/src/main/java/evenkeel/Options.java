@@ -17,7 +17,10 @@ import java.util.stream.Stream;
 
 /** The settings of a {@link Client}. They must not be changed once it is made. */
 public final class Options {
-  /** The cluster has a successor. Send again what was answered from {@code resendFrom} on. */
+  /**
+   * Reports that a successor has replaced the cluster after a disaster. The successor may have lost
+   * the results with a timestamp from {@code resendFrom} on, so send those requests again.
+   */
   public record Promotion(String clusterId, String formerClusterId, long resendFrom) {}
 
   final List<List<String>> groups;
@@ -50,14 +53,17 @@ public final class Options {
   }
 
   /**
-   * Takes groups of equally near servers, the nearest first. Its healthy members take batches in
-   * turn, and the client goes farther only while all of them fail.
+   * Takes groups of equally near servers, the nearest first. Batches go round-robin to a group's
+   * healthy members, and to a farther group only while all members fail.
    */
   public static Options ofGroups(List<List<String>> groups) {
     return new Options(groups.stream());
   }
 
-  /** Servers of other clusters refuse the client. The default is the cluster that answers first. */
+  /**
+   * Sets the id of the expected cluster. Servers of other clusters refuse the client. The default
+   * is the cluster that answers first.
+   */
   public Options clusterId(String id) {
     if (!id.matches("[0-9a-f]{32}")) {
       throw invalid("clusterId: " + id + ", must be 32 hex digits in lower case");
@@ -66,19 +72,19 @@ public final class Options {
     return this;
   }
 
-  /** A call is retried for this long. The default is 60 s. */
+  /** Sets how long a call is retried. The default is 60 s. */
   public Options timeout(Duration value) {
     timeout = positive("timeout", value);
     return this;
   }
 
-  /** A server that says nothing for this long is left for the next. The default is 1 s. */
+  /** Sets how long a server may be silent before the client fails over. The default is 1 s. */
   public Options silenceTimeout(Duration value) {
     silenceTimeout = positive("silenceTimeout", value);
     return this;
   }
 
-  /** A call fails with OVERLOADED while so many are unanswered. The default is 65,536. */
+  /** Limits the unanswered calls. Further calls fail with OVERLOADED. The default is 65,536. */
   public Options maxPending(int calls) {
     if (calls < 1) {
       throw invalid("maxPending: " + calls + ", must be at least 1");
@@ -94,7 +100,7 @@ public final class Options {
     return this;
   }
 
-  /** The client shows this certificate. The PEM files are read for each new connection. */
+  /** Sets the client certificate. The PEM files are reread for each new connection. */
   public Options certificate(Path cert, Path key) {
     hasTls = true;
     certFile = cert;
@@ -102,31 +108,40 @@ public final class Options {
     return this;
   }
 
-  /** Each server's certificate must bear this name. The default is the host of its address. */
+  /** Sets the name that each server's certificate must bear. The default is its address's host. */
   public Options serverName(String name) {
     serverName = name;
     return this;
   }
 
-  /** Gives a JWT. It is asked for each new connection, as after a server has refused the last. */
+  /**
+   * Sets the source of JWTs. It is called for each new connection, and so again after a server has
+   * refused a token.
+   */
   public Options token(Callable<String> source) {
     token = source;
     return this;
   }
 
-  /** Gives the W3C traceparent, or null. It is called on the thread that makes a call. */
+  /**
+   * Sets the source of the W3C traceparent, which may return null. It runs on the thread that makes
+   * a call.
+   */
   public Options traceparent(Supplier<String> source) {
     traceparent = source;
     return this;
   }
 
-  /** Hears of a promotion. The default logs a warning. */
+  /** Sets the listener for a disaster promotion of the cluster. The default logs a warning. */
   public Options onPromotion(Consumer<Promotion> listener) {
     onPromotion = listener;
     return this;
   }
 
-  /** Completes the futures, and must not run them on the calling thread. The default is a pool. */
+  /**
+   * Sets the executor that completes the futures. It must not run tasks on the calling thread. The
+   * default is a thread pool.
+   */
   public Options executor(Executor value) {
     executor = value;
     return this;

@@ -11,13 +11,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 
-/** Hands the requests of all threads to the loop, and keeps those that are unanswered. */
+/**
+ * Passes the requests of all threads to the client's loop thread, and tracks the unanswered ones.
+ */
 final class Requests {
   private static final Failure CLOSED = Failure.unsent(Code.CLOSED, "the client is closed");
 
   private final Servers servers;
   private final Batcher batcher;
-  private final Semaphore places;
+  private final Semaphore permits;
   private final Set<Waiter<?>> waiters = new HashSet<>();
   private final Set<Watch> watches = new HashSet<>();
   private boolean isClosed;
@@ -25,7 +27,7 @@ final class Requests {
   Requests(Options options) {
     servers = new Servers(options);
     batcher = new Batcher(servers);
-    places = new Semaphore(options.maxPending);
+    permits = new Semaphore(options.maxPending);
   }
 
   CompletableFuture<CreateTransferResult> transfer(evenkeel.v1.Transfer transfer, long timeoutMs) {
@@ -40,7 +42,7 @@ final class Requests {
   }
 
   private <T> CompletableFuture<T> submit(Waiter<T> waiter, long timeoutMs, Runnable begin) {
-    if (!places.tryAcquire()) {
+    if (!permits.tryAcquire()) {
       String text = "maxPending calls are unanswered; ask again later, with less at a time";
       return CompletableFuture.failedFuture(new NothingDoneException(Code.OVERLOADED, "", text));
     }
@@ -52,7 +54,7 @@ final class Requests {
               () -> {
                 timer.cancel(false);
                 waiters.remove(waiter);
-                places.release();
+                permits.release();
               };
           if (isClosed) {
             waiter.giveUp(CLOSED);
@@ -60,7 +62,7 @@ final class Requests {
             begin.run();
           }
         });
-    // A caller that cancels its future, or gives it a timeout, waits no longer.
+    // Give up the request if the caller cancels its future or times it out.
     waiter.future.whenComplete(
         (value, error) -> {
           if (error != null) {

@@ -19,11 +19,14 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A client's connections, and what it knows of its cluster. All state of a client belongs to one
- * thread, {@link #loop}, which never runs the user's code and never waits.
+ * A client's connections, its concurrency limit and the id of its cluster. All state of a client is
+ * confined to one thread, {@link #loop}, which never runs the user's code and never blocks.
  */
 final class Servers {
-  /** A connection takes 1,024 calls, and must have room for batches, watches and the probe. */
+  /**
+   * The limit on concurrent calls. A connection allows 1,024, and the rest is left for batches,
+   * watches and the health probe.
+   */
   private static final int CALLS_MAX = 512;
 
   final Options options;
@@ -31,7 +34,7 @@ final class Servers {
   final Set<Connection> connections = new HashSet<>();
   final Route route;
 
-  /** Every call names this cluster. It is null until a server has told. */
+  /** The cluster id that every call carries. Null until it is configured or a server reports it. */
   String clusterId;
 
   private final Executor executor;
@@ -68,7 +71,10 @@ final class Servers {
     return loop.schedule(work, ms, TimeUnit.MILLISECONDS);
   }
 
-  /** An executor that is full or shut down must not leave a caller waiting for ever. */
+  /**
+   * Runs work on the user's executor. If that is full or shut down, it uses the common pool, so
+   * that no caller waits for ever.
+   */
   void runForUser(Runnable work) {
     try {
       executor.execute(work);
@@ -81,7 +87,10 @@ final class Servers {
     return System.nanoTime() / 1_000_000;
   }
 
-  /** Gives the open or opening connection to a server. One gets longer to open in later rounds. */
+  /**
+   * Returns the open or opening connection to a server. The timeout for opening doubles with each
+   * round of failed attempts at all servers.
+   */
   Connection connection(String address, int round) {
     Connection known = newest.get(address);
     if (known != null && known.isUsable()) {
@@ -93,7 +102,7 @@ final class Servers {
     return made;
   }
 
-  /** While the files can't be read, as during their renewal, the last ones serve. */
+  /** Rereads the TLS files. If that fails, as during a renewal, returns the last credentials. */
   synchronized ChannelCredentials credentials() {
     try {
       credentials = options.credentials();
@@ -103,7 +112,10 @@ final class Servers {
     return credentials;
   }
 
-  /** Takes the headers of an answer to a call that has named the cluster {@code sent}. */
+  /**
+   * Reads the cluster's id from response headers, and follows a disaster promotion to the successor
+   * cluster. {@code sent} is the cluster id that the call carried.
+   */
   void learn(String sent, Metadata headers, Connection from) {
     String id = Failure.get(headers, "evenkeel-cluster");
     if (id.isEmpty()) {
@@ -116,7 +128,7 @@ final class Servers {
       clusterId = id;
       Promotion promotion = new Promotion(id, sent, Long.parseUnsignedLong(resendFrom));
       runForUser(() -> options.onPromotion.accept(promotion));
-      // Answers of the former cluster count no longer.
+      // Responses that are still to come from the predecessor cluster must not be used.
       closeAllBut(from, "the client has followed its cluster's successor");
     }
   }
@@ -125,7 +137,7 @@ final class Servers {
     List.copyOf(connections).stream().filter(one -> one != kept).forEach(one -> one.close(reason));
   }
 
-  /** Starts a call as soon as few enough are under way. */
+  /** Starts a call as soon as the concurrency limit allows. */
   void enter(Call<?, ?> call) {
     waitingCalls.add(call);
     startWaiting();
@@ -139,7 +151,7 @@ final class Servers {
     }
   }
 
-  /** The calls that wait for their turn will never get it. */
+  /** Drops the calls that are queued behind the concurrency limit, without starting them. */
   void dropWaiting() {
     waitingCalls.clear();
   }

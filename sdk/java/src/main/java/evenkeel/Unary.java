@@ -9,15 +9,21 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import java.util.regex.Pattern;
 
-/** A call with one answer. */
+/** A unary call: one request with one response, retried until its deadline. */
 final class Unary<Q, R> extends Call<Q, R> {
   private static final Pattern READS =
       Pattern.compile("/(Get|List|Lookup|Preview|Query|Read|Resolve|WhoAmI)");
 
-  /** A second one would start another epoch, or make other keys. */
+  /**
+   * The calls that are not idempotent: a repeat would start another epoch, or rotate the keys
+   * again.
+   */
   private static final Pattern ONCE = Pattern.compile("Audit/(Seal|RotateKeys)$");
 
-  /** A try that is cut off would leave the outcome unknown, so none begins with less time. */
+  /**
+   * The least time that must be left for a retry, because an attempt that the deadline interrupts
+   * leaves the outcome unknown.
+   */
   private static final long TRY_MS_MIN = 100;
 
   private final String name;

@@ -3,25 +3,27 @@ package evenkeel;
 import evenkeel.EvenkeelException.Code;
 import java.util.concurrent.CompletableFuture;
 
-/** One caller's wait for an answer. Many may share a call. */
+/** One caller's wait for a response. The waiters of a batch share one call. */
 final class Waiter<T> {
   final CompletableFuture<T> future = new CompletableFuture<>();
   final long deadlineMs;
   final String traceparent;
 
-  /** The request may change the books. */
+  /** Whether the request may change the cluster's state. */
   final boolean writes;
 
   /** The call that carries the request, or null while it is queued. */
   Call<?, ?> call;
 
-  /** A former call may have booked the request. */
+  /** Whether an earlier batch may have booked the request. */
   boolean wasUnanswered;
 
-  /** The client's own clean-up, and that of whatever holds the request. */
+  /** Releases the waiter's timer and its place among the pending calls, however the wait ends. */
   Runnable onDone;
 
+  /** Notifies the queue, batch or call that holds the request when the caller stops waiting. */
   Runnable onGaveUp = () -> {};
+
   boolean isDone;
 
   private final Servers servers;
@@ -43,7 +45,10 @@ final class Waiter<T> {
     finish(() -> future.completeExceptionally(failure.toException(mayBeDone)));
   }
 
-  /** Ends the wait before the call has ended. Null stands for the reason that the call has. */
+  /**
+   * Fails the wait before the call has ended. A null reason means the call's last failure, or
+   * OVERLOADED if the request is still queued.
+   */
   void giveUp(Failure reason) {
     if (isDone) {
       return;

@@ -9,12 +9,15 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.LinkedBlockingQueue;
 
-/** Follows a unit's events. A new try goes on after the last event that has come. */
+/** Streams a unit's events. Each new attempt resumes after the last event received. */
 final class Watch extends Call<WatchEventsRequest, WatchEventsResponse> {
-  /** A try of this length was served, though the server may have had nothing to send. */
+  /** The duration after which an attempt counts as served, even if no events came. */
   private static final long SERVED_MS = 1_000;
 
-  /** This has a message for each that was asked for, and last the failure. */
+  /**
+   * The messages that the reader has yet to take. The end is marked by a Failure, or by this watch
+   * itself if it was closed without one.
+   */
   private final BlockingQueue<Object> arrived = new LinkedBlockingQueue<>();
 
   private final long timeoutMs;
@@ -28,7 +31,7 @@ final class Watch extends Call<WatchEventsRequest, WatchEventsResponse> {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Waits for the next message, on the reader's thread. Gives null once the watch is closed. */
+  /** Blocks the reader's thread for the next message. Returns null once the watch is closed. */
   WatchEventsResponse next() {
     Object next;
     try {
@@ -48,7 +51,7 @@ final class Watch extends Call<WatchEventsRequest, WatchEventsResponse> {
     return null;
   }
 
-  /** Ends the stream, with this failure or for null without one. */
+  /** Ends the stream with this failure, or normally if it is null. */
   void close(Failure failure) {
     stop();
     arrived.add(failure == null ? this : failure);
