@@ -19,30 +19,42 @@ export interface AccessBenchOptions extends OnClusterOptions {
   readonly seconds: number;
 }
 
-/** A share of the throughput in percent, over all rounds. */
+/** Throughput lost, in percent: the mean over all rounds, and its standard error. */
 export interface Loss {
   readonly mean: number;
   readonly standard_error: number;
 }
 
-/** The `--json` line holds exactly this. Each loss is against the step before it. */
+/**
+ * Result of `bench access`, as `--json` prints it. Each loss is relative to the setup before it:
+ * plaintext, then TLS, then access control, then a grant limited to some ledgers and transfer
+ * codes.
+ */
 export interface AccessBenchReport {
   readonly plaintext_per_second: number;
   readonly lost_by_tls: Loss;
   readonly lost_by_rights: Loss;
   readonly lost_by_codes: Loss;
-  /** The longest time from asking for a revoke until streams on all servers have ended. */
+  /**
+   * Longest time from requesting the revocation of a role until its open streams on all servers
+   * have ended.
+   */
   readonly revoke_ms_max: number;
 }
 
 const WARM_UP_SECONDS = 12;
 const REVOKES = 10;
-/** Being named administrators is how the callers of the clusters with rights get certificates. */
+/**
+ * Client names for the two clusters with access control: one gets an unrestricted grant, the other
+ * a grant limited by ledger and code. Both are made administrators, because that gets them
+ * certificates.
+ */
 const [FREE, LIMITED] = ['free', 'limited'];
 
 /**
- * Each step has a cluster of its own, for on one cluster a caller would be slowed for the sake of
- * the one before it. They take turns, so that each round sees the same machine.
+ * Measures the throughput cost of TLS and access control, and how fast a revocation takes effect.
+ * Each setup has its own cluster, because on a shared one a client would be throttled for the load
+ * of the previous client. The setups alternate, so that all see the same machine conditions.
  */
 export function benchAccess(options: AccessBenchOptions): Promise<AccessBenchReport> {
   const step = <T>(name: string | null, work: (step: Step) => Promise<T>): Promise<T> => {
@@ -92,7 +104,10 @@ async function measure(
   };
 }
 
-/** Returns what measures the step's rate once. Books and audit log catch up after each turn. */
+/**
+ * Opens the accounts and warms the cluster up. Returns a function that measures its transfers per
+ * second once, and then waits for the books and the audit log to catch up.
+ */
 async function warmedUp(options: AccessBenchOptions, step: Step): Promise<() => Promise<number>> {
   const load = await openLoad(step.clients, options);
   const rate = async (seconds: number): Promise<number> => {
@@ -104,7 +119,10 @@ async function warmedUp(options: AccessBenchOptions, step: Step): Promise<() => 
   return () => rate(options.seconds);
 }
 
-/** Idle streams are the last to notice, for nothing but a timer looks at them. */
+/**
+ * Returns the longest time, over 10 tries, from revoking the reader role until all watch streams
+ * have ended. The streams are idle, which is the worst case because only a timer re-checks them.
+ */
 async function longestRevokeMs(administrator: EvenkeelClient, readers: readonly EvenkeelClient[]) {
   const role = { name: `cert:${LIMITED}`, role: 'reader' } as const;
   let longestMs = 0;

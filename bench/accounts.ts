@@ -2,10 +2,13 @@ import type { Topology } from '../client/index.ts';
 import { slotOf } from '../ledger/slot.ts';
 
 export const LEDGER = 978;
-/** Ids of accounts are numbered from here on; the low 64 bits decide the slot. */
+/**
+ * First account id that benchmarks use; further ids count up from it. Their low 64 bits decide the
+ * hash slot.
+ */
 export const FIRST_ID = 1_000_000n;
 
-/** Finds the unit that owns an account whose id has no party and is below 2^32. */
+/** Returns the unit that owns an account. Works only for ids below 2^32. */
 function unitOf(topology: Topology, accountId: bigint): number {
   const slot = slotOf(Uint32Array.of(Number(accountId), 0, 0, 0), 0);
   const unit = topology.units.find(({ slots }) =>
@@ -15,7 +18,7 @@ function unitOf(topology: Topology, accountId: bigint): number {
   return unit.id;
 }
 
-/** Lists the ids of the first accounts of each unit, so many for each. */
+/** Returns the lowest `perUnit` benchmark account ids of each unit. Index 0 is unit 1. */
 export function accountsByUnit(topology: Topology, perUnit: number): bigint[][] {
   const ids: bigint[][] = topology.units.map(() => []);
   for (let next = FIRST_ID; ids.some((of) => of.length < perUnit); next += 1n) {
@@ -24,7 +27,10 @@ export function accountsByUnit(topology: Topology, perUnit: number): bigint[][] 
   return ids.map((of) => of.slice(0, perUnit));
 }
 
-/** The ledger has refused a request of a bench. The code is the status that it gave. */
+/**
+ * Thrown when the ledger refuses a benchmark's request. `code` is the status that the ledger
+ * returned.
+ */
 export class RefusedError extends Error {
   readonly code: string;
 
@@ -34,6 +40,7 @@ export class RefusedError extends Error {
   }
 }
 
+/** Throws a `RefusedError` for the first result that is not ok. */
 export function refuseNone(results: readonly { ok: boolean; status: string }[]): void {
   const refused = results.find((result) => !result.ok);
   if (refused !== undefined) throw new RefusedError(refused.status);

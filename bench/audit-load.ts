@@ -28,7 +28,7 @@ const OTHER_UNIT = 2;
 const BODY = AuditRecordWord.body;
 const SUM_WORDS = 5;
 
-/** What is pending between two accounts. */
+/** Account numbers and amount of a synthetic transfer. */
 interface Open {
   readonly debit: number;
   readonly credit: number;
@@ -36,8 +36,8 @@ interface Open {
 }
 
 /**
- * Makes the records of a unit as its books would give them: accounts numbered from 1, a clearing
- * account, and transfers between them.
+ * Generates synthetic audit-log records for one unit: accounts numbered from 1, a clearing account,
+ * transfers between them, and epoch seals with matching totals.
  */
 export class AuditLoad {
   readonly #random = new Xorshift(2_463_534_242);
@@ -45,8 +45,8 @@ export class AuditLoad {
   readonly #pending: Open[] = [];
   readonly #held: Open[] = [];
   /**
-   * Sums of the accounts, and of the clearing account: debits pending and posted, credits pending
-   * and posted.
+   * Running totals for the next seal: of all ordinary accounts, and of the clearing account. Each
+   * is [debits pending, debits posted, credits pending, credits posted].
    */
   readonly #sums: readonly [number[], number[]] = [
     [0, 0, 0, 0],
@@ -59,7 +59,10 @@ export class AuditLoad {
     this.#accounts = accounts;
   }
 
-  /** Makes records of accounts; number 0 is the clearing account. */
+  /**
+   * Generates the records of `count` accounts, numbered from `first`. Number 0 is the clearing
+   * account.
+   */
   accounts(first: number, count: number): AuditBatch {
     return this.#batch(count, (records, at, i) => {
       records[at] = AUDIT_VERSION | (RECORD_KIND.account << 8);
@@ -75,8 +78,8 @@ export class AuditLoad {
   }
 
   /**
-   * Makes records of transfers. Of ten, six are plain, two begin and end a pending transfer, and
-   * two hold and complete a crossing.
+   * Generates transfer records. Of every 10, 6 are ordinary, 2 create and post a pending transfer,
+   * and 2 reserve and complete a cross-unit transfer.
    */
   transfers(count: number): AuditBatch {
     return this.#batch(count, (records, at, i) => {

@@ -7,20 +7,25 @@ import { threadCpuMs } from './usage.ts';
 
 export interface AuditBenchOptions {
   readonly accounts: number;
-  /** How many times EVENTS_EACH transfers are measured; the median counts. */
+  /** Number of timed rounds of 32,768 transfers each. The median is reported. */
   readonly rounds: number;
   readonly progress: (text: string) => void;
 }
 
 export interface AuditBenchReport {
-  /** Transfers that are hashed and booked in a second of one core's own time. */
+  /** Transfers hashed and appended to the audit log per second of this thread's CPU time. */
   readonly events_per_second: number;
   readonly bytes_per_account: number;
-  /** How long a seal takes after transfers on all accounts. */
+  /**
+   * CPU time of an epoch seal (balance snapshot) when all accounts have changed since the last one.
+   */
   readonly full_seal_ms: number;
-  /** How long a seal takes after a thousand transfers. */
+  /** Median CPU time of an epoch seal (balance snapshot) after 1,000 transfers. */
   readonly small_seal_ms: number;
-  /** The longest time that a batch of accounts took: they grow page by page. */
+  /**
+   * Longest CPU time to append a batch of 1,024 new accounts. It stays short because account
+   * storage grows page by page.
+   */
   readonly longest_pause_ms: number;
 }
 
@@ -32,7 +37,10 @@ const ACCOUNTS_AT_ONCE = 1_024;
 const FEW = 1_000;
 const SMALL_SEALS = 9;
 
-/** Measures how fast the audit log follows one unit, alone, on this thread. */
+/**
+ * Microbenchmark of one unit's audit log: appends synthetic records on this thread, without servers
+ * or disk.
+ */
 export function benchAudit({ accounts, rounds, progress }: AuditBenchOptions): AuditBenchReport {
   const log = new AuditLog(
     { saltKey: new Uint8Array(32), hashes: new MemoryHashes(), hasher: new Hasher() },

@@ -17,17 +17,20 @@ import { type Latency, latencyOf, round } from './runner/timings.ts';
 import { inTurns } from './runner/turns.ts';
 
 export interface BackupBenchOptions extends OnClusterOptions {
-  /** The books have so many transfers before the first backup. */
+  /** Number of transfers booked before the first backup. */
   readonly transfers: number;
   readonly accounts: number;
-  /** Customers book so many single transfers a second throughout. */
+  /** Background load during the backups, in single transfers per second. */
   readonly perSecond: number;
-  /** In each round customers are alone for `seconds`, and then beside backups for as long. */
+  /**
+   * Number of rounds. Each measures the customers' latency for `seconds` without a backup, and then
+   * for at least as long while backups run.
+   */
   readonly rounds: number;
   readonly seconds: number;
-  /** This goes to the backup's `--max-rate`, unless it is null. */
+  /** Value for the backup's `--max-rate`. Null uses the default. */
   readonly recordsPerSecondMax: number | null;
-  /** This command runs `evenkeel`. */
+  /** Program and leading arguments that run the `evenkeel` command. */
   readonly evenkeel: readonly string[];
 }
 
@@ -37,29 +40,36 @@ interface Run {
   readonly bytes: number;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench backup`, as `--json` prints it. */
 export interface BackupBenchReport {
   readonly ok: boolean;
-  /** Each round copies all books to a new place. The last run adds to the last of these. */
+  /** The last full backup, which copied all books into an empty folder. */
   readonly whole: Run;
+  /** The incremental backup that followed the last full one. */
   readonly added: Run;
   readonly alone_ms: Latency;
   readonly beside_backup_ms: Latency;
-  /** Each round has its p99 beside backups, divided by that alone. */
+  /** For each round, the customers' p99 latency during backups divided by their p99 without. */
   readonly p99_ratios: readonly number[];
   readonly restore_seconds: number;
   readonly acknowledged: number;
   readonly acknowledged_lost: number;
-  /** This is what the trial balance, the comparison of the copies and `verify-books` object to. */
+  /**
+   * Problems found after the restore by the trial balance, the comparison of replicas and
+   * `verify-books`.
+   */
   readonly wrong: readonly string[];
 }
 
-/** The command would run on another machine. Here it takes only what the servers leave. */
+/**
+ * Scheduling priority of the backup and restore commands: the lowest. In production they would run
+ * on another machine, so here they get only the CPU that the servers leave.
+ */
 const NICENESS = 19;
 
 /**
- * Backs up under load with money between units, deletes all servers, restores, and looks for what
- * was acknowledged before the last backup began.
+ * Takes backups under load that includes cross-unit transfers, deletes all servers, restores, and
+ * checks that every transfer acknowledged before the last backup began is there.
  */
 export async function benchBackup(options: BackupBenchOptions): Promise<BackupBenchReport> {
   const { dataDir, progress } = options;
@@ -110,7 +120,7 @@ async function backUp(
   await loadCount(load, transfers);
   await cluster.seal(SETTLE_MS_MAX);
   const booked: bigint[] = [];
-  // The customers are in the two zones of the city.
+  // Customers use the servers of the two zones in the main city.
   const pay = async (number: number): Promise<void> => {
     const transfer = drawTransfer(load);
     refuseNone([await clients[number % 2]!.transfer(transfer)]);
@@ -118,7 +128,7 @@ async function backUp(
   };
   const withCustomers = <T>(work: () => Promise<T>) => sendDuring(options.perSecond, pay, work);
   const place = join(options.dataDir, 'backup');
-  // The far zone leads nothing, so an operator would ask its server.
+  // The server in the remote zone leads no unit, so an operator would back up from it.
   const flags = ['--servers', cluster.addresses.at(-1)!];
   if (options.recordsPerSecondMax !== null)
     flags.push('--max-rate', `${options.recordsPerSecondMax}`);

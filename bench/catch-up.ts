@@ -10,23 +10,29 @@ import { loadAtRate, loadCount, openLoad } from './runner/load.ts';
 import { latencyOf, round, type Timings, timed } from './runner/timings.ts';
 
 export interface CatchUpOptions extends OnClusterOptions {
-  /** This many transfers are booked while the server is down. */
+  /** Number of transfers booked while the server is down. */
   readonly transfers: number;
-  /** The others keep so much of their logs. A server that has missed more has to copy the books. */
+  /**
+   * Amount of log that servers retain, in MiB. A server that has missed more needs a snapshot of
+   * the books.
+   */
   readonly logKeepMib: number;
   readonly accounts: number;
-  /** This many transfers a second are booked one by one while the server catches up. */
+  /** Background load while the server catches up, in single transfers per second. */
   readonly perSecond: number;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench catch-up`, as `--json` prints it. */
 export interface CatchUpReport {
   readonly transfers: number;
   readonly units: number;
   readonly log_keep_mib: number;
-  /** How many units copied the books; the others were sent the log. */
+  /** Number of units that caught up by snapshot. The remaining units were sent the log. */
   readonly copied_units: number;
-  /** The time from the start of the server's process until it has applied as much as the others. */
+  /**
+   * Time from restarting the server's process until it has applied what the other servers have
+   * committed.
+   */
   readonly seconds: number;
   readonly seconds_until_ready: number;
   readonly load_per_second: number;
@@ -37,14 +43,15 @@ const LATE = 3;
 const SETTLE_MS = 10_000;
 const CAUGHT_UP_MS_MAX = 300_000;
 /**
- * A follower may be so many entries behind a leader when two servers answer one after the other.
+ * Lag in log entries that still counts as caught up. The two servers are polled at slightly
+ * different times, while writes continue.
  */
 const LAG_ENTRIES = 30;
 const LOAD_SECONDS = 5;
 
 /**
- * Measures how long a server that was killed takes to catch up under load with what was booked
- * without it.
+ * Kills a server, books transfers without it, and measures how long it takes to catch up under
+ * load.
  */
 export function benchCatchUp(options: CatchUpOptions): Promise<CatchUpReport> {
   const overrides = { limits: { logKeepBytes: options.logKeepMib * 2 ** 20 } };
@@ -64,7 +71,7 @@ async function measure(
   cluster.kill(LATE, 'SIGKILL', { hold: true });
   progress(`${transfers} transfers without server ${LATE}`);
   await loadCount(load, transfers);
-  // The books take the transfers in, and the log lets go of what nobody needs.
+  // Let the servers write the transfers back to their books and truncate their logs.
   await sleep(SETTLE_MS);
   signal.throwIfAborted();
 
@@ -98,8 +105,8 @@ async function measure(
 }
 
 /**
- * Waits until the late server has applied all that the other one knows to be committed, but for
- * what is on its way.
+ * Waits until the `late` server has applied, in every unit, what `other` knows to be committed,
+ * give or take LAG_ENTRIES. Returns the time waited, in ms.
  */
 function caughtUp(other: EvenkeelClient, late: EvenkeelClient): Promise<number> {
   return until('the late server to catch up', CAUGHT_UP_MS_MAX, async () => {
@@ -118,7 +125,9 @@ function isCaughtUp(ahead: Topology, behind: Topology): boolean {
   });
 }
 
-/** Counts the units whose books the server has copied, as its log tells. */
+/**
+ * Counts the snapshots that the server in `folder` has installed, by searching its `server.log`.
+ */
 function copiedUnits(folder: string): number {
   return readFileSync(join(folder, 'server.log'), 'utf8').split('books installed').length - 1;
 }

@@ -6,11 +6,13 @@ import { TICKS_PER_SECOND } from './usage.ts';
 
 export interface Started {
   readonly pid: number;
-  /** Rejects unless the command exits with 0. */
+  /**
+   * Resolves with the command's output and its wall-clock time. Rejects unless the exit code is 0.
+   */
   readonly ended: Promise<{ readonly stdout: string; readonly seconds: number }>;
 }
 
-/** Starts a command, and times it from its start to its end. */
+/** Starts a child process and times it until it exits. */
 export function startTimed([file, ...args]: readonly string[], signal: AbortSignal): Started {
   let pid = 0;
   const ended = timed(() => {
@@ -26,9 +28,12 @@ export interface Cost {
   readonly cpu_seconds: number;
 }
 
-/** Times commands that have ended when `work` has. */
+/**
+ * Returns the wall-clock time of `work`, and the CPU time of the child processes that exited during
+ * it.
+ */
 export async function costOfCommands(work: () => Promise<unknown>): Promise<Cost> {
-  // Fields 16 and 17 are the user and system time of the children that have ended.
+  // Fields 16 and 17 of /proc/PID/stat are the user and system time of children that have exited.
   const ticks = () => Number(procStat(process.pid)[13]) + Number(procStat(process.pid)[14]);
   const before = ticks();
   const { seconds } = await timed(work);

@@ -15,25 +15,28 @@ import { type OnClusterOptions, onCluster } from './on-cluster.ts';
 import { sendAtRate } from './runner/loops.ts';
 import { type Latency, latencyOf, type Timings } from './runner/timings.ts';
 
-/** There must be 3 units at least, for each loan touches three. */
+/** Options of `bench disbursements`. It needs at least 3 units, because each loan touches 3. */
 export interface DisbursementOptions extends OnClusterOptions {
   readonly perSecond: number;
   readonly seconds: number;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench disbursements`, as `--json` prints it. */
 export interface DisbursementReport {
   readonly units: number;
   readonly per_second: number;
   readonly seconds: number;
   readonly disbursed: number;
-  /** Loans of which one unit has booked its part and another has not. */
+  /** Number of disbursements with only one of their two linked transfers booked. Must be 0. */
   readonly partial: number;
   readonly acknowledged_lost: number;
-  /** What the trial balance of all units finds; must be empty. */
+  /** Problems that the trial balance of all units reports. Must be empty. */
   readonly wrong: readonly string[];
   readonly lost_zone: string;
-  /** How long a loan took from the time when it was due, the loss of the zone included. */
+  /**
+   * Latency of a disbursement from its scheduled send time, including those sent during the zone's
+   * outage.
+   */
   readonly latency_ms: Latency;
 }
 
@@ -42,29 +45,32 @@ const ACCOUNTS_PER_UNIT = 32;
 const LOAN = 10_000n;
 const FEE = 150n;
 /**
- * Servers are rarely new: in their first seconds their code is being compiled, and a loan takes
- * several times as long.
+ * Length of the warm-up. In a new server's first seconds V8 is still compiling, and a disbursement
+ * takes several times as long.
  */
 const WARM_UP_SECONDS = 15;
-/** The zone is lost after this share of the time, and comes back after twice as much. */
+/** Fraction of the run after which a zone is killed. It is restarted after twice this fraction. */
 const LOST_AFTER = 1 / 3;
 const IDS_AT_ONCE = 4_000;
 
-/** Accounts by unit: the bank's, which may owe, and those of customers, which may not. */
+/** Account ids by unit: the bank's, which may be overdrawn, and the customers', which may not. */
 interface Accounts {
   readonly bank: readonly (readonly bigint[])[];
   readonly customers: readonly (readonly bigint[])[];
 }
 
-/** A loan is paid out and its fee taken from it, in one chain over three units. */
+/**
+ * One loan payout and its fee: two linked transfers that span three units. `done` is set once both
+ * are acknowledged.
+ */
 interface Disbursement {
   readonly ids: readonly [payment: bigint, fee: bigint];
   done: boolean;
 }
 
 /**
- * Pays out loans while the server that leads most is killed and comes back, then looks for any that
- * is half booked.
+ * Tests the atomicity of cross-unit chains: pays out loans while the server that leads the most
+ * units is killed and restarted, then looks for any that is half booked.
  */
 export function benchDisbursements(options: DisbursementOptions): Promise<DisbursementReport> {
   return onCluster(options, { zones: 3 }, async (cluster, clients) => {
@@ -105,7 +111,8 @@ async function measure(
 }
 
 /**
- * Kills the server that leads most units, and starts it again after as long as it took until then.
+ * After `afterMs`, kills the server that leads the most units, and restarts it after another
+ * `afterMs`. Returns its zone.
  */
 async function loseZone(
   cluster: LocalCluster,
@@ -117,7 +124,7 @@ async function loseZone(
   await views.look();
   const victim = views.leading[0]!;
   await endProcess(cluster, victim.id, 'SIGKILL');
-  // Nobody may start it again once the user has stopped all.
+  // The signal prevents a restart after the user has interrupted the benchmark.
   await sleep(afterMs, null, { signal });
   await cluster.restart(victim.id);
   return victim.zone;

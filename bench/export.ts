@@ -9,38 +9,43 @@ import { diskBytes, residentMib, withPeakMib } from './usage.ts';
 export interface ExportBenchOptions extends OnClusterOptions {
   readonly transfers: number;
   /**
-   * How many accounts share the transfers. One more account has a posting with each, and its
-   * statement is measured too.
+   * Number of customer accounts. A funding account pays a deposit to each customer in its unit, and
+   * the export of its statement is measured too.
    */
   readonly accounts: number;
-  /** This command runs `evenkeel`. */
+  /** Program and leading arguments that run the `evenkeel` command. */
   readonly evenkeel: readonly string[];
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench export`, as `--json` prints it. */
 export interface ExportBenchReport {
   readonly transfers: number;
   readonly accounts: number;
   readonly export: StepReport;
-  /** How much more memory the server took that gave the export. */
+  /** Peak growth of the exporting server's resident memory during the full export, in MiB. */
   readonly server_mib_more: number;
   readonly verify: StepReport;
-  /** The statement is of the account with a counterpart for each other account. */
+  /**
+   * Cost of exporting the statement of a funding account, which has a transfer with every customer
+   * in its unit.
+   */
   readonly statement_export: StepReport;
   readonly statement_verify: StepReport;
   readonly bundle_mb: number;
 }
 
-/** What a process took from its start to its end. */
+/** Wall-clock time and peak memory of one child process. */
 interface StepReport {
   readonly seconds: number;
-  /** The most memory that the process held. */
+  /** Peak resident memory of the process, in MiB. */
   readonly mib_max: number;
 }
 
 const LOOK_MS = 50;
 
-/** Measures how long it takes to export books, and to check them. */
+/**
+ * Measures the time and memory that it takes to export audit bundles and to verify them offline.
+ */
 export function benchExport(options: ExportBenchOptions): Promise<ExportBenchReport> {
   return onCluster(options, { zones: 3 }, (cluster, clients) => measure(options, cluster, clients));
 }

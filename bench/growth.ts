@@ -13,46 +13,64 @@ import { NO_TIMED_SEALS, settleAndSeal } from './settle.ts';
 import { diskBytes, residentMib, serversCpuSeconds } from './usage.ts';
 
 export interface GrowthOptions extends OnClusterOptions {
-  /** The grown books hold this many transfers before they are measured. */
+  /** Number of transfers that are booked to grow the books before they are measured. */
   readonly transfers: number;
   readonly accounts: number;
-  /** The `cmd/main.ts` of another checkout, whose grown books take the place of the empty ones. */
+  /**
+   * Path of another checkout's `cmd/main.ts`, to compare with its equally large books. Null
+   * compares with nearly empty books.
+   */
   readonly otherMain: string | null;
   readonly rounds: number;
-  /** The rate is measured for so long in each turn. */
+  /** Length of each throughput measurement. */
   readonly seconds: number;
 }
 
 export interface GrowthFigures {
   readonly transfers_per_second: number;
   readonly cpu_us_per_transfer: number;
-  /** The time that a transfer takes which is sent again, in a batch of transfers of all ages. */
+  /** Time per transfer to answer a batch of resent transfers of all ages with `exists`. */
   readonly duplicate_us: number;
-  /** The time for the newest rows of an account, with balances. */
+  /** Median time to read the newest 10 rows of an account's statement, with balances. */
   readonly statement_ms: number;
-  /** The time to find a transfer by its `userData64`. */
+  /** Median time to find a transfer by its `userData64`. */
   readonly lookup_ms: number;
-  /** The server's resident memory after a start, beyond that of its first start without books. */
+  /**
+   * Resident memory after a restart, less that of the server when it was empty, divided by the
+   * number of accounts.
+   */
   readonly memory_bytes_per_account: number;
-  /** The time from the start of the server's process until it is ready, after an orderly stop. */
+  /** Time from starting the server's process until it is ready, after a clean shutdown. */
   readonly start_ms: number;
 }
 
-/** The `--json` line holds exactly this. Figures are medians over the turns. */
+/**
+ * Result of `bench growth`, as `--json` prints it. The measurements are medians over the rounds.
+ */
 export interface GrowthReport {
   readonly transfers: number;
   readonly fill_seconds: number;
-  /** The accounts and their deposits count here too. */
+  /**
+   * Size of the books on disk divided by `transfers`. The size includes the accounts and their
+   * opening deposits.
+   */
   readonly books_bytes_per_transfer: number;
-  /** There is `other` with another checkout, and else `empty`. */
+  /** Baseline with nearly empty books. Absent if another checkout is the baseline. */
   readonly empty?: GrowthFigures;
+  /** Baseline from another checkout with equally large books. Absent unless one was given. */
   readonly other?: GrowthFigures;
   readonly grown: GrowthFigures;
-  /** Each turn's rate with grown books, divided by that with empty or the other ones, in ascending order. */
+  /**
+   * For each round, the throughput with grown books divided by the baseline's, sorted in ascending
+   * order.
+   */
   readonly rate_ratios: readonly number[];
 }
 
-/** Books count as empty with so many transfers: duplicates and statements need some. */
+/**
+ * Number of transfers in the "empty" baseline books. The duplicate and statement measurements need
+ * some.
+ */
 export const EMPTY_TRANSFERS = 100_000;
 export const STATEMENT_ROWS = 10;
 const SERVER = 1;
@@ -61,28 +79,31 @@ const DUPLICATES = 1_000;
 const READS = 100;
 const WARM_UP_SECONDS = 2;
 
-/** A server whose books are filled. */
+/** A one-server cluster whose books have been filled with transfers. */
 interface Filled {
   readonly cluster: LocalCluster;
   readonly client: EvenkeelClient;
   readonly views: Views;
   readonly load: Load;
-  /** The server had this much memory before it had any account. */
+  /** Resident memory of the server before it had any account, in MiB. */
   readonly bareMib: number;
-  /** These were booked at even steps while the books grew. */
+  /**
+   * About 1,000 booked transfers, spread evenly over the history, for timing reads and duplicates.
+   */
   readonly samples: readonly NewTransfer[];
 }
 
 /**
- * Fills the books of one server through its API. Then that server takes turns with new ones, or
- * with that of another checkout, so that what else the machine does slows both alike.
+ * Measures how throughput, reads, memory and start time change as the books grow. Fills one server
+ * through its API, then alternates between it and a baseline (a new server, or another checkout's),
+ * so that other load on the machine slows both alike.
  */
 export function benchGrowth(options: GrowthOptions): Promise<GrowthReport> {
   const { transfers, seconds, otherMain } = options;
   const startMs = performance.now();
   return onFilled(options, transfers, async (large) => {
     const fillSeconds = (performance.now() - startMs) / 1_000;
-    // A server that stops takes the WAL of its books in, so that only what stays is counted.
+    // Stopping the server checkpoints SQLite's WAL, so that only permanent data is counted.
     await timedStart(large.cluster);
     const bytes = diskBytes(join(large.cluster.server(SERVER).folder, 'data', 'books'));
     const grown = () => measure(large, seconds);
@@ -143,7 +164,7 @@ async function onFilled<T>(
   return result;
 }
 
-/** Books so many transfers, and gives samples of them. */
+/** Books `transfers` transfers, and returns about 1,000 of them, spread evenly over the history. */
 async function fill(options: GrowthOptions, load: Load, transfers: number): Promise<NewTransfer[]> {
   const samples: NewTransfer[] = [];
   for (let done = 0; done < transfers; done += FILL_STEP_TRANSFERS) {
@@ -159,7 +180,10 @@ async function fill(options: GrowthOptions, load: Load, transfers: number): Prom
   return samples;
 }
 
-/** The start comes first, so that the server has no transfer in memory and must read its books. */
+/**
+ * Takes one round of measurements. Restarts the server first, so that no transfer is cached in
+ * memory and reads go to the books.
+ */
 async function measure(filled: Filled, seconds: number): Promise<GrowthFigures> {
   const { cluster, views, load } = filled;
   const startMs = await timedStart(cluster);
@@ -203,7 +227,10 @@ function timedLookup({ client, samples }: Filled): Promise<number> {
   });
 }
 
-/** Reads transfers of all ages. The median leaves out that the first call has to connect again. */
+/**
+ * Returns the median time in ms of `read` over transfers of all ages. The median hides the first
+ * call's reconnect.
+ */
 async function timedReads(
   samples: readonly NewTransfer[],
   read: (sample: NewTransfer) => Promise<void>,

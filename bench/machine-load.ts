@@ -14,15 +14,19 @@ import {
 
 const LEDGER = 978;
 const CODE_AND_NO_FLAGS = 1;
-/** No pending transfer of a run expires within this time. */
+/** Timeout of the pending transfers, in seconds: long enough that none expires during a run. */
 const TIMEOUT_S = 3_600;
-/** Posts and voids come some batches after their pending transfers, in about the same order. */
+/**
+ * Number of pending transfers that must be open before any is posted or voided, so that this
+ * happens well after their creation.
+ */
 const PENDING_MIN = 2_000;
+/** A post or void picks at random among the oldest 64 pending transfers. */
 const PENDING_CHOICE = 64;
 
 /**
- * Draws 32 random bits by a small, fast generator: the choice of accounts must not cost more than
- * to book the transfer.
+ * A 32-bit xorshift random generator. It is fast, so that choosing accounts costs less than booking
+ * the transfer.
  */
 export class Xorshift {
   #state: number;
@@ -42,18 +46,21 @@ export class Xorshift {
 }
 
 /**
- * Makes entries for one machine, with accounts numbered from 1 and transfers whose ids are in time
- * order.
+ * Generates log entries for one ledger state machine. Accounts are numbered from 1, and transfer
+ * ids are time-ordered.
  */
 export class MachineLoad {
   readonly #random = new Xorshift(2_463_534_242);
   #timestamp = 1_700_000_000_000_000_000n;
   #lastId = 0;
   #accounts = 0;
-  /** Ids of pending transfers that nothing has resolved, the oldest first. */
+  /** Numbers of the pending transfers that are not yet posted or voided, oldest first. */
   #pending: number[] = [];
 
-  /** Makes the next `count` accounts. With `limits` every second one must not be overdrawn. */
+  /**
+   * Returns a log entry that creates the next `count` accounts. With `limits`, every second account
+   * may not be overdrawn.
+   */
   accounts(count: number, limits: boolean): Uint32Array {
     const records = new Uint32Array(count * RECORD_WORDS);
     for (let i = 0; i < count; i += 1) {
@@ -68,21 +75,24 @@ export class MachineLoad {
     return this.#entry(createAccountsSubBatch(records, count), count);
   }
 
-  /** Gives money to the accounts from `first` on, from account 1, which has no limit. */
+  /**
+   * Returns a log entry that funds `count` accounts from number `first` on. The money comes from
+   * account 1, which has no limit.
+   */
   funds(first: number, count: number): Uint32Array {
     return this.#transfers(count, (records, at, i) => {
       this.#plain(records, at, 1, first + i, 1_000_000_000);
     });
   }
 
-  /** Makes plain transfers between any two accounts. */
+  /** Returns a log entry of ordinary transfers between random accounts. */
   plain(count = EVENTS_PER_REQUEST_MAX): Uint32Array {
     return this.#transfers(count, (records, at) => this.#between(records, at));
   }
 
   /**
-   * Makes 15 % pending transfers with a timeout, 15 % posts and voids of them, 10 % chains of two,
-   * and the rest plain.
+   * Returns a log entry with a mix of transfers: 15 % pending with a timeout, 15 % posts and voids,
+   * 10 % in linked pairs, and the rest ordinary.
    */
   mixed(count = EVENTS_PER_REQUEST_MAX): Uint32Array {
     return this.#transfers(count, (records, at, i) => {
@@ -154,14 +164,20 @@ export class MachineLoad {
   }
 }
 
-/** Writes an id whose party is spread over the high words, as a customer base is. */
+/**
+ * Writes the 128-bit id of account number `account`. Its party (the high 64 bits) is scattered, as
+ * real customers' are.
+ */
 function putAccountId(words: Uint32Array, at: number, account: number): void {
   words[at] = 1;
   words[at + 2] = Math.imul(account, 0x9e37_79b1);
   words[at + 3] = account;
 }
 
-/** Writes an id as the client library makes it: milliseconds on top, then what is random. */
+/**
+ * Writes a 128-bit transfer id shaped like the client library's: time-ordered high bits, then
+ * random-looking low bits.
+ */
 function putTransferId(words: Uint32Array, at: number, transfer: number): void {
   words[at] = Math.imul(transfer, 0x9e37_79b1);
   words[at + 1] = Math.imul(transfer, 0x85eb_ca6b);

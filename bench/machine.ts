@@ -8,35 +8,50 @@ import { threadCpuMs } from './usage.ts';
 
 export interface MachineBenchOptions {
   readonly accounts: number;
-  /** This many batches of 8,190 transfers are timed of each kind. */
+  /** Number of timed batches of 8,190 transfers, for each of the two workloads. */
   readonly batches: number;
-  /** The growth is measured up to so many accounts. */
+  /**
+   * Number of accounts, and then of transfers, to which a new state machine grows while its longest
+   * pause is measured.
+   */
   readonly growTo: number;
   readonly progress: (text: string) => void;
 }
 
 export interface MachineBenchReport {
-  /** Transfers a second of one core. */
+  /** Ordinary transfers applied per second of this thread's CPU time. */
   readonly plain_per_second: number;
   readonly mixed_per_second: number;
   readonly garbage_bytes_per_transfer: number;
   readonly bytes_per_account: number;
-  /** The longest time that a batch of 1,024 took while accounts and ids grew from nothing. */
+  /**
+   * Longest CPU time to apply a batch of 1,024 while the account and transfer tables grew from
+   * empty.
+   */
   readonly longest_pause_ms: number;
-  /** The time a transfer takes on the same thread to hand its rows to the books and forget them. */
+  /**
+   * CPU time per transfer for the state machine's side of a write-back: building the write batch
+   * and releasing its rows. Nothing is written to SQLite.
+   */
   readonly fold_us_per_transfer: number;
 }
 
 const UNIT = 1;
-/** The servers' default, which docs/reference/configuration.md tells under residentTransfers. */
+/**
+ * Maximum number of transfers cached in memory. Equals the servers' default for
+ * `residentTransfers`.
+ */
 const RESIDENT_TRANSFERS_MAX = 131_072;
 const ID_FILTER = { bytesMax: 64 << 20, windowIds: 65_536 };
-/** The compiler may still be at work on the code during so many batches. */
+/** Untimed batches at the start, during which V8 may still be compiling. */
 const WARM_UP_BATCHES = 40;
 const BATCHES_PER_WRITE_BACK = 4;
 const GROWTH_EVENTS = 1_024;
 
-/** Measures how fast the ledger machine applies entries, alone, on this thread. */
+/**
+ * Microbenchmark of the ledger's state machine: applies generated log entries on this thread,
+ * without Raft, network or disk.
+ */
 export function benchMachine(options: MachineBenchOptions): MachineBenchReport {
   const { accounts, batches, growTo, progress } = options;
   progress('plain transfers');
@@ -65,7 +80,7 @@ interface Measured {
   readonly writeBackUs: number;
 }
 
-/** A machine with its accounts. */
+/** A ledger state machine that is loaded with accounts, and its load generator. */
 class Run {
   readonly #machine: Machine;
   readonly #load = new MachineLoad();
@@ -91,7 +106,10 @@ class Run {
     if (limits) this.#fund(accounts);
   }
 
-  /** Times `apply` alone, for batches that are made some at a time before. */
+  /**
+   * Times `apply` and the write-back separately. Batches are generated four at a time, outside the
+   * timed sections.
+   */
   measure(batches: number, make: (load: MachineLoad) => Uint32Array): Measured {
     let applyMs = 0;
     let writeBackMs = 0;
@@ -138,9 +156,9 @@ class Run {
 }
 
 /**
- * Finds the longest time that a batch takes while a new machine grows to so many accounts, and then
- * to as many transfers that the books have not taken yet. The batches are small, so that what stops
- * the machine for long shows.
+ * Returns the longest CPU time of one batch while a new state machine grows to `growTo` accounts,
+ * and then to as many transfers that are not written back. Batches are small, so that a long pause
+ * stands out.
  */
 function longestPauseMs(growTo: number): number {
   const run = new Run(0, false);

@@ -6,16 +6,22 @@ import { until } from '../live/until.ts';
 import { isMemoryFileSystem } from '../server/system/files/data-folder.ts';
 import { watchExits } from './server-exit.ts';
 
-/** The options that all benches on servers of their own have. */
+/** Options shared by all benchmarks that start their own cluster. */
 export interface OnClusterOptions
   extends Pick<WithClusterOptions, 'dataDir' | 'units' | 'command' | 'onWait' | 'signal'> {
   readonly progress: (text: string) => void;
 }
 
-/** Servers get this long to take a load into their books and audit logs. */
+/**
+ * Timeout for servers to finish background work after a load, such as writing their books and audit
+ * logs.
+ */
 export const SETTLE_MS_MAX = 120_000;
 
-/** Runs `work` on new servers with a client beside each, and ends them afterwards. */
+/**
+ * Starts a local cluster, runs `work` with one client per server, and stops the cluster. Fails if a
+ * server exits unexpectedly.
+ */
 export function onCluster<T>(
   options: OnClusterOptions,
   more: Pick<
@@ -51,7 +57,11 @@ export function mustBeOnDisk(dataDir: string): void {
   }
 }
 
-/** A change of the cluster is refused while the one before is under way, or a new server is starting. */
+/**
+ * Retries a membership or placement change while it is refused for a transient reason, such as a
+ * previous change in flight or a new server that is still starting. Returns the time it took, in
+ * ms.
+ */
 export function whenAllowed(change: () => Promise<unknown>): Promise<number> {
   const passes = (error: Error): false => {
     if (/\b(change_in_flight|server_silent|quorum_at_risk):/.test(error.message)) return false;

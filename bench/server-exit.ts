@@ -5,7 +5,10 @@ import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { type ChildExit, describeExit, logTail } from '../live/cluster/supervised-child.ts';
 import { EvenkeelError } from '../server/core/error.ts';
 
-/** Says why a server has ended, and saves its log from the folder that the bench removes. */
+/**
+ * Returns the error for a server that exited unexpectedly, quoting the end of its log. Copies the
+ * log to a new temporary folder, because the benchmark removes its own.
+ */
 export function serverExited(name: string, exit: ChildExit, logFile: string): EvenkeelError {
   const kept = join(mkdtempSync(join(tmpdir(), 'evenkeel-log-')), basename(logFile));
   copyFileSync(logFile, kept);
@@ -13,7 +16,10 @@ export function serverExited(name: string, exit: ChildExit, logFile: string): Ev
   return new EvenkeelError('server_exited', `server_exited: ${text}\nthe whole log is ${kept}`);
 }
 
-/** Tells of the first server that ends unasked. Its restart would spoil the figures. */
+/**
+ * Calls `fail` for the first server that exits unexpectedly, because a restart would distort the
+ * measurements.
+ */
 export function watchExits(
   cluster: LocalCluster,
   signal: AbortSignal,
@@ -21,7 +27,7 @@ export function watchExits(
 ): void {
   let hasFailed = false;
   cluster.on('exit', ({ id, asked, ...exit }) => {
-    // Ctrl-C reaches the servers too.
+    // Ctrl-C reaches the servers too, so exits after an abort are expected.
     if (asked || hasFailed || signal.aborted) return;
     hasFailed = true;
     fail(serverExited(`Evenkeel's server ${id}`, exit, cluster.server(id).logFile));

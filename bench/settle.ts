@@ -5,17 +5,20 @@ import { until } from '../live/until.ts';
 import { SETTLE_MS_MAX } from './on-cluster.ts';
 import { serversCpuSeconds } from './usage.ts';
 
-/** Servers seal this often by default. */
+/** The servers' default interval between epoch seals (balance snapshots). */
 export const SEAL_EVERY_SECONDS = 600;
-/** A bench times a seal itself, so the servers' timer must not add one. */
+/**
+ * Audit settings that put the periodic epoch seal off for a day, for benchmarks that take and time
+ * seals themselves.
+ */
 export const NO_TIMED_SEALS = { sealMs: 86_400_000 };
-/** An audit log hears of a commit of the books within half of this time. */
+/** Time to wait until the audit logs have noticed the books' last commit: twice what that takes. */
 const NEWS_MS = 100;
 const UNSIGNED = /^evenkeel_audit_(?:behind_transfers|unsigned_seconds)\b.* (?!0$)\S+$/m;
 
 /**
- * Waits until every server has written its books, and has a signed checkpoint of all that is in
- * them. It takes no seal. The servers must have metrics.
+ * Waits until every server has written its books and has a signed audit checkpoint that covers
+ * them. Takes no epoch seal. The servers must serve metrics.
  */
 export async function settle(cluster: LocalCluster, views: Views): Promise<void> {
   await views.untilLevel(SETTLE_MS_MAX);
@@ -29,8 +32,11 @@ export async function settle(cluster: LocalCluster, views: Views): Promise<void>
 }
 
 /**
- * Settles and seals after a run of so many seconds. Gives the servers' CPU seconds so far, of which
- * the seal counts at the run's share, and the time from level books until all was sealed and signed.
+ * Waits for all background work after a run of `seconds`, then takes an epoch seal (balance
+ * snapshot). Returns:
+ * - `cpuSeconds`: the servers' CPU time so far, with the seal prorated by `seconds` /
+ *   SEAL_EVERY_SECONDS;
+ * - `auditMs`: the time from when the books had caught up until everything was sealed and signed.
  */
 export async function settleAndSeal(
   cluster: LocalCluster,

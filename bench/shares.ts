@@ -20,16 +20,19 @@ import { inTurns } from './runner/turns.ts';
 
 export interface SharesOptions extends OnClusterOptions {
   readonly accounts: number;
-  /** Each request of the greedy client has so many transfers. */
+  /** Transfers per request of the greedy client. */
   readonly batch: number;
-  /** The greedy client's grant allows so many transfers a second; null is no limit. */
+  /** Rate limit in the greedy client's grant, in transfers per second. Null means no limit. */
   readonly rate: number | null;
   readonly rounds: number;
-  /** Each half of a round takes this long. */
+  /** Length of each half of a round: the small client alone, and beside the greedy client. */
   readonly seconds: number;
 }
 
-/** What a small client saw of one kind of request. */
+/**
+ * The small client's latency for one kind of request, alone and beside the greedy client, with the
+ * ratios of the two.
+ */
 export interface Comparison {
   readonly alone_ms: Latency;
   readonly beside_ms: Latency;
@@ -38,7 +41,7 @@ export interface Comparison {
   readonly failures: number;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench shares`, as `--json` prints it. */
 export interface SharesReport {
   readonly batch: number;
   readonly granted_per_second: number | null;
@@ -51,14 +54,17 @@ export interface SharesReport {
 const GREEDY = 'greedy';
 const GREEDY_GRANT = { name: `cert:${GREEDY}`, role: 'writer' } as const;
 const GREEDY_IN_FLIGHT = 24;
-/** Under a low limit the last of the greedy client's requests waits for minutes. */
+/** The greedy client's retry window. Under a low rate limit its last request waits for minutes. */
 const GREEDY_PATIENCE_MS = 3_600_000;
-/** Half of the small client's requests are transfers, and half are look-ups. */
+/** Requests per second of the small client: half transfers, half account lookups. */
 const SMALL_PER_SECOND = 40;
-/** Servers get this long to write into their books what the greedy client has left. */
+/** Pause after the greedy client's load, in which the servers write the backlog to their books. */
 const SETTLE_MS = 3_000;
 
-/** Measures a small client alone and beside a greedy one, in turns. Both ask the same server. */
+/**
+ * Measures fairness between clients: a small client's latency, alternately alone and beside a
+ * greedy client on the same server.
+ */
 export function benchShares(options: SharesOptions): Promise<SharesReport> {
   return onCluster(options, { zones: 3, administrators: [GREEDY] }, async (cluster) => {
     const addresses = cluster.addresses.slice(0, 1);
@@ -106,7 +112,10 @@ async function measure(
   };
 }
 
-/** Keeps every second request, from the one with this number on. */
+/**
+ * Returns the timings of the even-numbered (`first` = 0) or odd-numbered requests, renumbered from
+ * 0.
+ */
 function everySecond({ dueMs, tookMs, failures }: Timings, first: 0 | 1): Timings {
   const isKept = (_: number, number: number) => number % 2 === first;
   const failed = [...failures].filter(([number]) => number % 2 === first);

@@ -1,32 +1,38 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** What the threads of Evenkeel's servers have used. CPU time is user and system time. */
+/**
+ * CPU time (user and system) of Evenkeel's servers by kind of thread, in µs. `logicUs` is the main
+ * thread.
+ */
 export interface ThreadUsage {
   readonly logicUs: number;
   readonly booksUs: number;
   readonly auditUs: number;
   readonly flushUs: number;
-  /** The collector, the compiler and Node's pool count here, and the workers of 0.2.0 and before. */
+  /**
+   * CPU time of all remaining threads: garbage collector, compiler and Node's pool, and the unnamed
+   * workers of release 0.2.0 and earlier.
+   */
   readonly restUs: number;
-  /** The thread of the books has handed this much to the kernel: write-ahead log and checkpoints. */
+  /** Bytes that the books thread has passed to write calls: SQLite's WAL and checkpoints. */
   readonly booksWrittenBytes: number;
 }
 
-/** The keys are the names that a server gives its workers, which Linux shows. */
+/** Maps a worker thread's name, as Linux shows it, to the field that counts its CPU time. */
 const WORKERS: Readonly<Record<string, keyof ThreadUsage>> = {
   books: 'booksUs',
   audit: 'auditUs',
   'log-flush': 'flushUs',
 };
 
-/** Sums up the living threads of these processes. */
+/** Sums the usage of all threads of these processes that are still alive, from /proc. */
 export function threadUsageOf(pids: readonly number[]): ThreadUsage {
   const usage = { ...threadUsageBy(() => 0) };
   for (const pid of pids) {
     for (const task of readdirSync(`/proc/${pid}/task`)) {
       const read = (file: string): string => readOfLiving(`/proc/${pid}/task/${task}/${file}`);
       const part = Number(task) === pid ? 'logicUs' : (WORKERS[read('comm').trim()] ?? 'restUs');
-      // The first number is the time on a core, in ns.
+      // The first field of schedstat is the time on a CPU, in ns.
       usage[part] += Number(read('schedstat').split(' ')[0]) / 1_000;
       if (part === 'booksUs') {
         usage.booksWrittenBytes += Number(/^wchar: (\d+)/m.exec(read('io'))?.[1] ?? 0);
@@ -36,7 +42,7 @@ export function threadUsageOf(pids: readonly number[]): ThreadUsage {
   return usage;
 }
 
-/** Makes a usage field by field. */
+/** Builds a `ThreadUsage` by calling `of` for each field. */
 export function threadUsageBy(of: (field: keyof ThreadUsage) => number): ThreadUsage {
   return {
     logicUs: of('logicUs'),
@@ -48,7 +54,10 @@ export function threadUsageBy(of: (field: keyof ThreadUsage) => number): ThreadU
   };
 }
 
-/** A thread may end at any time, and a kernel may keep no counts of I/O. */
+/**
+ * Reads a thread's /proc file. Returns '' if the thread has exited, or if the kernel keeps no such
+ * counters.
+ */
 function readOfLiving(file: string): string {
   try {
     return readFileSync(file, 'utf8');

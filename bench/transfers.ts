@@ -12,17 +12,17 @@ export interface BenchOptions extends OnClusterOptions {
   readonly zones: 1 | 3;
   readonly batch: number;
   readonly accounts: number;
-  /** Null stands for random pairs. */
+  /** Fraction of transfers that cross units. Null picks both accounts at random. */
   readonly crossings: number | null;
   readonly seconds: number;
   readonly audit: boolean;
   readonly bundles: boolean;
   readonly notes: boolean;
-  /** The latency is measured at this rate, or else at 70 % of the highest. */
+  /** Transfers per second at which latency is measured. Null means 70 % of the measured maximum. */
   readonly latencyPerSecond: number | null;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `evenkeel bench`, as `--json` prints it. */
 export interface BenchReport {
   readonly zones: number;
   readonly batch: number;
@@ -30,23 +30,31 @@ export interface BenchReport {
   readonly accounts: number;
   readonly crossings: number;
   readonly audit: 'on' | 'off';
-  /** Single transfers may share a message. */
+  /** Whether the client may coalesce concurrent single transfers into one message. */
   readonly bundles: boolean;
   readonly transfers_per_second: number;
-  /** This is 70 % of that rate, unless another was asked for. */
+  /**
+   * Transfers per second at which latency was measured: by default 70 % of `transfers_per_second`.
+   */
   readonly latency_at_per_second: number;
-  /** The latency at that rate, from the time each request was due. */
+  /** Latency at `latency_at_per_second`, counted from each request's scheduled send time. */
   readonly latency_ms: Latency;
-  /** The CPU time of all servers, without the client, and with the run's share of a seal. */
+  /**
+   * CPU seconds of all servers per million transfers. Excludes the client, and includes a prorated
+   * share of one epoch seal.
+   */
   readonly cpu_seconds_per_million: number;
-  /** The bytes that one replica takes for its log and books. */
+  /** Growth of one server's data folder, mostly log and books, per transfer. */
   readonly bytes_on_disk_per_transfer: number;
   /**
-   * The time from when the books held all of the first measurement until the audit log did, sealed
-   * and signed; 0 without an audit log.
+   * After the maximum load, the time from when the books had caught up until the audit log was
+   * sealed and signed. 0 without an audit log.
    */
   readonly audit_behind_ms: number;
-  /** With `--notes` the highest rate is measured once more, with a note on each transfer. */
+  /**
+   * A second measurement at maximum load, with a note (remittance data) on each transfer. Present
+   * only with `--notes`.
+   */
   readonly noted?: Figures;
 }
 
@@ -58,7 +66,7 @@ type Figures = Pick<
 const WARM_UP_SECONDS = 3;
 const LATENCY_LOAD = 0.7;
 
-/** Measures durable transfers through gRPC on servers that it starts. */
+/** Starts a cluster, and measures the throughput and latency of durable transfers through gRPC. */
 export function benchTransfers(options: BenchOptions): Promise<BenchReport> {
   const overrides = { audit: { ...NO_TIMED_SEALS, enabled: options.audit } };
   return onCluster(options, { zones: options.zones, overrides, metrics: true }, (cluster) =>
@@ -75,7 +83,7 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   const { perSecond, auditMs, figures } = await measureMaximum(options, cluster, views, load);
 
   const latencyPerSecond = options.latencyPerSecond ?? Math.round(perSecond * LATENCY_LOAD);
-  // Requests that are not answered as fast as they fall due would fill the memory.
+  // Above the maximum rate, unanswered requests would pile up until memory runs out.
   if (latencyPerSecond > perSecond) {
     throw new RangeError(
       `the servers took ${Math.floor(perSecond)} transfers a second at most, so ${latencyPerSecond} have no latency; ask for a lower rate`,

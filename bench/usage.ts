@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { procStat } from '../live/faults/proc-stat.ts';
 
-/** Linux counts a process's time in ticks of 10 ms. */
+/** Linux reports a process's CPU time in ticks of 10 ms. */
 export const TICKS_PER_SECOND = 100;
 
-/** Gives the CPU seconds, user and system, that a process has used. */
+/** Returns the CPU seconds, user and system, that a process has used. */
 export function cpuSeconds(pid: number): number {
-  // The process's state is field 3; 14 and 15 are user and system time.
+  // `fields` starts at field 3 of /proc/PID/stat. Fields 14 and 15 are user and system time.
   const fields = procStat(pid);
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
@@ -21,15 +21,15 @@ export function serversCpuSeconds({ servers }: LocalCluster): number {
 }
 
 /**
- * Gives this thread's own CPU time in ms: on a machine that others use too, the wall's says little
- * of one core.
+ * Returns this thread's CPU time in ms. Unlike wall-clock time, it hardly depends on other load on
+ * the machine.
  */
 export function threadCpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1_000;
 }
 
-/** Gives the memory that a process holds now, or 0 once it has ended. */
+/** Returns a process's resident memory in MiB, or 0 if it has exited. */
 export function residentMib(pid: number): number {
   try {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
@@ -39,7 +39,10 @@ export function residentMib(pid: number): number {
   }
 }
 
-/** Returns the result of `work`, and the most memory that one of the processes held meanwhile. */
+/**
+ * Returns the result of `work`, and the peak resident memory in MiB of any one of the processes,
+ * sampled every `everyMs`.
+ */
 export async function withPeakMib<T>(
   pids: readonly number[],
   everyMs: number,
@@ -52,7 +55,7 @@ export async function withPeakMib<T>(
   return [await work.finally(() => clearInterval(timer)), most];
 }
 
-/** Gives the bytes that the files of a folder take on disk. */
+/** Returns the disk space allocated to all files under `folder`, in bytes. */
 export function diskBytes(folder: string): number {
   let bytes = 0;
   for (const entry of readdirSync(folder, { withFileTypes: true, recursive: true })) {

@@ -6,40 +6,52 @@ import { IN_FLIGHT_BATCHES, IN_FLIGHT_SINGLE } from './runner/load.ts';
 import { mean, round, standardError } from './runner/timings.ts';
 
 export interface VersusOptions extends OnClusterOptions {
-  /** The `cmd/main.ts` of the other checkout. */
+  /** Path of `cmd/main.ts` in the checkout to compare with. */
   readonly otherMain: string;
   readonly batch: number;
-  /** Single transfers may share a message. */
+  /** Whether the client may coalesce concurrent single transfers into one message. */
   readonly bundles: boolean;
   readonly accounts: number;
-  /** Null stands for random pairs. */
+  /** Fraction of transfers that cross units. Null picks both accounts at random. */
   readonly crossings: number | null;
   readonly rounds: number;
   readonly seconds: number;
 }
 
-/** This checkout's figure divided by the other's, over the rounds. */
+/**
+ * This checkout's measurement divided by the other checkout's: the mean over the rounds, and its
+ * standard error.
+ */
 export interface Ratio {
   readonly mean: number;
   readonly standard_error: number;
 }
 
-/** The `--json` line holds exactly this. Times are the CPU time of all three servers. */
+/**
+ * Result of `bench versus`, as `--json` prints it. The times per transfer are the CPU time of all
+ * three servers.
+ */
 export interface VersusReport {
   readonly this_us_per_transfer: number;
   readonly other_us_per_transfer: number;
   readonly ratio: Ratio;
-  /** These count until the last answer. */
+  /** This checkout's transfers per second, timed until the last response. */
   readonly this_per_second: number;
   readonly other_per_second: number;
   readonly rate_ratio: Ratio;
-  /** These count until books and audit log are written, with the share of a seal. */
+  /**
+   * This checkout's transfers per second, timed until the books and the audit log are written, plus
+   * a prorated share of one epoch seal.
+   */
   readonly this_settled_per_second: number;
   readonly other_settled_per_second: number;
   readonly settled_ratio: Ratio;
 }
 
-/** Runs `bench peers` with the servers of another checkout as the peer. Both get this one's client. */
+/**
+ * Compares this checkout's servers with another checkout's, by the method of `bench peers`. Both
+ * are driven by this checkout's client.
+ */
 export async function benchVersus(options: VersusOptions): Promise<VersusReport> {
   mustBeOnDisk(options.dataDir);
   const { batch, bundles, seconds, command, otherMain } = options;

@@ -5,25 +5,30 @@ import { startTimed } from '../command.ts';
 import { type OnClusterOptions, SETTLE_MS_MAX } from '../on-cluster.ts';
 
 export interface ArchiveFigures {
+  /** Number of times that the archive horizon was set or advanced. */
   readonly horizons: number;
-  /** So many ordinary payments were made, and so many of them the servers have deleted. */
+  /** Number of ordinary payments that were made. */
   readonly payments: number;
+  /** Number of ordinary payments that the servers have deleted as archived. */
   readonly deleted: number;
 }
 
-/** Backs a cluster up after every so many days, and archives up to the cut before, as an operator would. */
+/**
+ * Plays the operator in the bank demo: takes a backup every `days` business days, and archives
+ * everything up to the previous backup.
+ */
 export class Archiving {
   readonly #days: number;
   readonly #command: readonly string[];
   readonly #place: string;
   readonly #servers: string;
   readonly #signal: AbortSignal;
-  /** These are the epochs of the cuts. */
+  /** Epoch numbers of the backups taken so far, oldest first. */
   readonly #epochs: string[] = [];
 
   constructor(days: number, addresses: readonly string[], options: OnClusterOptions) {
     this.#days = days;
-    // The last word makes the program a server.
+    // Drop the last argument, `server`, to get the `evenkeel` command itself.
     this.#command = options.command.slice(0, -1);
     this.#place = join(options.dataDir, 'backup');
     this.#servers = addresses.join();
@@ -41,7 +46,10 @@ export class Archiving {
     await this.#run(...archive, '--confirm', `${confirmation}`);
   }
 
-  /** Waits until all servers have deleted what is archived, and counts the payments that are gone. */
+  /**
+   * Waits until the archived rows are deleted, and counts how many of `payments` (transfer ids) are
+   * gone.
+   */
   async finish(client: EvenkeelClient, payments: readonly bigint[]): Promise<ArchiveFigures> {
     await until('the end of deleting', SETTLE_MS_MAX, async () => {
       const { archive, units } = await client.topology();

@@ -8,28 +8,46 @@ import {
 } from '../../bank/index.ts';
 import { DEPOSIT_CODES, type Order, PRODUCTS } from './plan.ts';
 
-/** The order was sent with this id while this day was being closed. */
+/**
+ * A draw or repayment that was sent with the order id `id` while the business day `closing` was
+ * being closed.
+ */
 export interface Sent extends Order {
   readonly id: bigint;
   readonly closing: Day;
 }
 
 export interface Books {
-  /** Each line is an order, with the day that the books give it. */
+  /**
+   * One CSV line for each draw or repayment, with the business day on which it was booked.
+   * ORDERS_HEADER names the columns.
+   */
   readonly orders: readonly string[];
+  /** Number of orders that were sent while a day was closing and were booked on the next day. */
   readonly afterCut: number;
-  /** These three have the form of the lines that interest.py prints. */
+  /** The interest charges of the credit lines, in the CSV format that interest.py prints. */
   readonly charges: readonly string[];
+  /**
+   * The daily interest totals of the credit-line products, in the CSV format that interest.py
+   * prints.
+   */
   readonly totals: readonly string[];
+  /**
+   * The daily interest totals of instalment loans and deposits, in the CSV format that interest.py
+   * prints.
+   */
   readonly otherTotals: readonly string[];
-  /** The credit lines have earned this. */
+  /** Total interest earned on the credit lines, in minor units. */
   readonly interest: bigint;
 }
 
 export const ORDERS_HEADER = 'borrower,day,kind,amount,last_closed_day';
 const LOANS_AT_ONCE = 64;
 
-/** Reads all charges and totals, and on which day each order was booked. */
+/**
+ * Reads from the ledger the credit lines' interest charges, all daily interest totals, and the
+ * business day on which each order was booked.
+ */
 export async function readBooks(
   institution: Institution,
   loans: readonly Loan[],
@@ -38,7 +56,7 @@ export async function readBooks(
   const { client, controlRecords, firstDay } = institution;
   const today = await institution.today();
   const byBorrower = Map.groupBy(sent, ({ borrower }) => loans[borrower]!);
-  // Old rows of current accounts may be archived.
+  // Read refunds from the bank's side, because old rows of current accounts may be archived.
   const refunds = Map.groupBy(
     await Array.fromAsync(
       client.statement(institution.own('accrued'), { code: TransferCode.refund }),
@@ -53,7 +71,7 @@ export async function readBooks(
     const charged = await Array.fromAsync(
       client.statement(loan.account('interestDue'), { code: TransferCode.charge }),
     );
-    // A charge below 0 is one of 0, which a refund follows.
+    // A negative charge is booked as a charge of 0 followed by a refund.
     const amounts = charged.map(({ amount }) => amount);
     for (const refund of refunds.get(loan.account('current')) ?? [])
       amounts[charged.findLastIndex(({ timestamp }) => timestamp < refund.timestamp)]! -=
@@ -65,8 +83,8 @@ export async function readBooks(
       const { timestamp } = booked.find(({ id }) => id === order.id)!;
       const day = await controlRecords.dayOf(loan.unit, timestamp, firstDay, today);
       if (day > order.closing) afterCut += 1;
-      // A repayment that overlaps a cut may have seen the day before still open.
-      // Its own charge is the third transfer of its chain, after the mark of its turn.
+      // A repayment that races with a day's close may have seen the previous day as still open. Its
+      // interest charge is the third transfer of its chain, after the version record.
       const seen = charged.findLast((charge) => charge.timestamp <= timestamp + 2n)?.userData32;
       const lastClosed = order.kind === 'draw' ? '' : formatDay(seen ?? firstDay - 1);
       lines.set(order, [loan.party, formatDay(day), order.kind, order.amount, lastClosed].join());

@@ -10,7 +10,10 @@ import type { Household } from './households.ts';
 
 const OUTPUT_BYTES_MAX = 2 ** 29 - 64;
 
-/** Writes all that the Python program needs, the program itself, and what the ledger has booked. */
+/**
+ * Writes into `folder` everything needed to repeat the comparison: the input files, the Python
+ * reference programs, and what the ledger booked (booked.csv).
+ */
 export function writeLists(
   folder: string,
   charter: object,
@@ -87,7 +90,10 @@ function dayText(day: Day | undefined): string {
   return day === undefined ? '' : formatDay(day);
 }
 
-/** Gives the lines that Python works out from the lists, or null without python3. */
+/**
+ * Runs the Python reference model on the files in `folder`, and returns the CSV lines that it
+ * expects in the ledger. Returns null if python3 is not installed.
+ */
 export async function workedOut(folder: string, lastDay: Day): Promise<string[] | null> {
   const args = ['-B', join(folder, 'interest.py'), folder, formatDay(lastDay)];
   try {
@@ -99,7 +105,10 @@ export async function workedOut(folder: string, lastDay: Day): Promise<string[] 
   }
 }
 
-/** Names each line that one side has more often than the other, so also one that is booked twice. */
+/**
+ * Compares the ledger's lines with the Python model's as multisets, so that duplicates show too.
+ * Returns a message for each line that differs.
+ */
 export function differences(booked: readonly string[], expected: readonly string[]): string[] {
   const surplus = new Map<string, number>();
   for (const line of booked) surplus.set(line, (surplus.get(line) ?? 0) + 1);
@@ -109,7 +118,10 @@ export function differences(booked: readonly string[], expected: readonly string
     .map(([line, count]) => `${count > 0 ? 'only the ledger' : 'only Python'} has ${line}`);
 }
 
-/** Counts the loans and days on which the ledger has collected more than Python, and less. */
+/**
+ * Counts the (loan, day) pairs on which the ledger collected more than the Python model (`twice`),
+ * and less (`leftOut`).
+ */
 export function miscollected(
   booked: readonly string[],
   expected: readonly string[],

@@ -32,29 +32,40 @@ export interface BankDemoOptions extends OnClusterOptions {
   readonly days: number;
   readonly hasFaults: boolean;
   readonly outDir: string;
-  /** Transfers are archived once they are this many business days old. */
+  /**
+   * Interval in business days between backups, each of which archives up to the previous one. If
+   * absent, nothing is archived.
+   */
   readonly archiveDays?: number | undefined;
 }
 
 export interface InstalmentsReport extends LendingFigures {
-  /** These count the loans and days with more collected than by Python, and less. Null without it. */
+  /**
+   * Number of (loan, day) pairs on which more was collected than the Python model expects. Null
+   * without python3.
+   */
   readonly collected_twice: number | null;
+  /**
+   * Number of (loan, day) pairs on which less was collected than the Python model expects. Null
+   * without python3.
+   */
   readonly left_out: number | null;
-  /** These servers and so many runners were killed during collections. */
+  /** Servers that were killed while instalments were being collected. */
   readonly kills: readonly Kill[];
+  /** Number of times that an end-of-day runner was killed while it collected instalments. */
   readonly runners_killed: number;
 }
 
-/** The figures of loans outside `instalments` are those of the credit lines. */
+/** Result of `bank demo`. The loan figures outside `instalments` cover only the credit lines. */
 export interface BankReport {
   readonly borrowers: number;
   readonly days: number;
-  /** The time from the opening of the institution to the end of the last day's work. */
+  /** Time from opening the institution until the last day's end-of-day work was done. */
   readonly seconds: number;
   readonly runners: number;
   readonly draws: number;
   readonly repayments: number;
-  /** This many orders were sent while a day closed, and lie in the next one. */
+  /** Number of orders that were sent while a day was closing and were booked on the next day. */
   readonly after_cut: number;
   readonly charges: number;
   readonly totals: number;
@@ -63,7 +74,7 @@ export interface BankReport {
   readonly instalments: InstalmentsReport;
   readonly savers: SaverFigures;
   readonly archive?: ArchiveFigures;
-  /** False if python3 is missing. */
+  /** Whether the books were compared with the Python model. False if python3 is missing. */
   readonly compared: boolean;
   readonly wrong_count: number;
   readonly wrong: readonly string[];
@@ -73,12 +84,18 @@ export interface BankReport {
 
 const ORDERS_AT_ONCE = 128;
 const WRONG_SHOWN_MAX = 20;
-/** A busy machine may take long to choose a new leader, which is no failure of the bank. */
+/**
+ * Client options with a long retry window: on a busy machine an election may take long, which is no
+ * failure of the bank.
+ */
 const PATIENCE = { retryWindowMs: 120_000 };
 
-/** Runs a bank's days on a cluster of its own. Any refusal but that of a draw in arrears ends the run. */
+/**
+ * Runs `bank demo`: simulates a bank's business days on a new cluster, and compares the books with
+ * an independent Python model. An unexpected refusal aborts the run.
+ */
 export function bankDemo(options: BankDemoOptions): Promise<BankReport> {
-  // The rehearsed days take seconds.
+  // Simulated days last only seconds, so lift the minimum age for archiving.
   const overrides = { archive: { minimumDays: 0 } };
   return onCluster(options, { zones: 3, overrides }, (cluster) => run(cluster, options));
 }
@@ -174,7 +191,7 @@ async function openLoans(institution: Institution, borrowers: number): Promise<L
   return loans;
 }
 
-/** Each runner stands in a zone of its own. */
+/** Creates `count` end-of-day runners, each of which prefers the server of a different zone. */
 function runnersOf(cluster: LocalCluster, { ledger }: Institution, count: number): Runner[] {
   return cluster.servers.slice(0, count).map((server) => {
     const addresses = addressesFrom(cluster, server.id);
@@ -184,7 +201,10 @@ function runnersOf(cluster: LocalCluster, { ledger }: Institution, count: number
   });
 }
 
-/** Customers send their orders while every runner closes the day. All runners then do its work. */
+/**
+ * Runs one business day: customers send their orders while all runners race to close it, and then
+ * all runners do its end-of-day work. Returns the orders that were sent.
+ */
 async function runDay(
   day: Day,
   loans: readonly Loan[],

@@ -10,8 +10,8 @@ export interface Kill {
 }
 
 /**
- * Kills the leading server once in each phase of a day's job, on four different days, and runners
- * while they collect.
+ * Fault injection for the bank demo. Kills a leading server once in each of the four phases of the
+ * end-of-day job, on four different days, and kills runners while they collect instalments.
  */
 export class Faults {
   readonly kills: Kill[] = [];
@@ -32,13 +32,17 @@ export class Faults {
     ];
   }
 
+  /** The phases in which no server has been killed yet. */
   get missed(): Phase[] {
     return this.#due.map(({ phase }) => phase);
   }
 
-  /** Lets the next fault strike on this day if it is due. The leaders are looked up beforehand. */
+  /**
+   * Arms the runners' faults for `day`, and the next server kill if it is due. Looks up the leaders
+   * now, so that the kill can follow the request at once.
+   */
   async beforeDay(day: Day, unitOf: (accountId: bigint) => number): Promise<void> {
-    // Of three days, one has no runner killed, one the first, and one both.
+    // In a cycle of 3 days, kill no runner, then the first, then both.
     for (const [i, runner] of this.#runners.entries()) runner.isDoomed = i < day % 3;
     const [next] = this.#due;
     if (next === undefined || day < next.from) return;
@@ -56,7 +60,7 @@ export class Faults {
     for (const runner of this.#runners) runner.onRequest = strike;
   }
 
-  /** The day was finished without the dead server, which now comes back. */
+  /** Restarts the server that was killed during the day, if any. */
   async afterDay(): Promise<void> {
     if (this.#dead !== null) await this.#cluster.restart(this.#dead);
     this.#dead = null;

@@ -1,7 +1,10 @@
 import type { Change, NewInstalmentLoan } from '../../bank/index.ts';
 import { drawn, FIRST_DAY } from './plan.ts';
 
-/** A borrower with instalment loans, which all start on one day. A merchant has a credit line too. */
+/**
+ * A simulated borrower whose instalment loans all start on the day `start`. A merchant also has a
+ * credit line.
+ */
 export interface Household {
   readonly party: bigint;
   readonly kind: (typeof KINDS)[number];
@@ -12,9 +15,13 @@ export interface Household {
 }
 
 /**
- * A `repayment` is paid in, and a `bounce` takes the newest one back. A `recall` takes back the newest
- * collection. A `draw` is asked of the credit line, and may be refused. A `change` gives new terms from
- * `countsFrom` on, unless the loan takes none. A waiver is for up to its amount. An `undo` takes back the write-off.
+ * Something that happens to a simulated borrower on `day`. The less obvious kinds:
+ * - `repayment`: paid in from outside, and backdated if `countsFrom` is earlier;
+ * - `bounce` reverses the newest repayment, and `recall` the newest automatic collection;
+ * - `draw`: on the credit line, and may be refused;
+ * - `change`: new terms from `countsFrom` on, unless the loan refuses them;
+ * - a waiver: of at most `amount`;
+ * - `undo`: reverses the write-off.
  */
 export interface Deed {
   readonly kind:
@@ -54,10 +61,13 @@ const HABITS = [
 const BORROWERS_A_HOUSEHOLD = 20;
 export const RENTS = 12;
 
-/** The lengths of the two lists have no common divisor, so each kind meets each habit. */
+/**
+ * Generates the demo's borrowers with instalment loans. KINDS and HABITS have coprime lengths, so
+ * every combination occurs.
+ */
 export function householdsOf(borrowers: number, days: number): Household[] {
   const length = Math.max(KINDS.length * HABITS.length, borrowers / BORROWERS_A_HOUSEHOLD);
-  // A short run has short periods, so that it sees the whole life of most loans.
+  // A short run gets short instalment periods, so that it covers the whole life of most loans.
   const period = Math.min(30, Math.max(1, Math.floor(days / RENTS)));
   return Array.from({ length }, (_, i) => {
     const [kind, habit] = [KINDS[i % KINDS.length]!, HABITS[i % HABITS.length]!];
@@ -109,7 +119,7 @@ function loansOf(
 function deedsOf(household: Omit<Household, 'deeds'>, period: number): Deed[] {
   const { party, kind, habit, start, loans } = household;
   const all = loans.reduce((sum, { principal }) => sum + principal, 0n);
-  /** Gives a day inside the period with this number, counted from 0. */
+  /** Returns a pseudo-random day within instalment period `index`, counted from 0. */
   const dayIn = (index: number) => start + index * period + drawn(`day ${party} ${index}`, period);
   const deeds: Deed[] = [];
   const add = (what: Deed['kind'], index: number, amount = 0n, loan = 1, from = index) =>

@@ -24,13 +24,16 @@ export interface InstitutionsOptions extends OnClusterOptions {
 export interface InstitutionsReport {
   readonly institutions: number;
   readonly loans: number;
-  /** The last institutions are opened one after the other, and these are the times of one. */
+  /** Time to open one institution, measured on the last 20, which are opened one at a time. */
   readonly open_ms: { readonly median: number; readonly max: number };
-  /** The first institution closes its day alone, and does the day's work. */
+  /** Time for the first institution alone to close its day and do the end-of-day work. */
   readonly close_one_seconds: number;
-  /** This many accounts and transfers of the others were compared before and after that. */
+  /**
+   * Number of accounts and transfers of the other institutions that were checked to be unchanged by
+   * the first one's close.
+   */
   readonly rows_compared: number;
-  /** All others then close that day together. */
+  /** Time for all institutions except the first to close their day together. */
   readonly close_all_seconds: number;
   readonly work_all_seconds: number;
   readonly check_all_seconds: number;
@@ -38,7 +41,9 @@ export interface InstitutionsReport {
   readonly ok: boolean;
 }
 
-/** The commands work for as many institutions at once. */
+/**
+ * Number of institutions that are processed concurrently, as many as in the `evenkeel` commands.
+ */
 const AT_ONCE = 16;
 const OPENINGS_TIMED = 20;
 const LOANS_EACH = 2;
@@ -46,7 +51,10 @@ const DRAWN = 1_000_000n;
 const WRONG_SHOWN_MAX = 20;
 const PATIENCE = { retryWindowMs: 120_000 };
 
-/** Opens many institutions on a cluster of its own, closes a day of one, and then of all. */
+/**
+ * Opens many institutions on a new cluster, and times the close of a business day: first for one,
+ * which must not affect the rest, and then for all.
+ */
 export function benchInstitutions(options: InstitutionsOptions): Promise<InstitutionsReport> {
   return onCluster(options, { zones: 3 }, (cluster) =>
     run(clientsOf(cluster, PATIENCE)[0]!, options),
@@ -120,7 +128,10 @@ async function openAll(
   return { all, openMs };
 }
 
-/** Every institution has the same borrowers, so only the ledger keeps their accounts apart. */
+/**
+ * Opens 2 credit lines and draws on them. All institutions use the same borrowers, so only the
+ * ledger number keeps their accounts apart.
+ */
 async function openLoans(institution: Institution): Promise<void> {
   await Promise.all(
     Array.from({ length: LOANS_EACH }, async (_, borrower) => {
@@ -130,7 +141,10 @@ async function openLoans(institution: Institution): Promise<void> {
   );
 }
 
-/** Hashes every field of each ledger's accounts and transfers, among which is its diary. */
+/**
+ * Returns, for each ledger, its number of rows and a hash of every field of its accounts and
+ * transfers, including its control records.
+ */
 async function digestsOf(client: EvenkeelClient) {
   const ledgers = new Map<number, { digest: string; rows: number }>();
   for (const table of [client.queryAccounts(), client.queryTransfers()])

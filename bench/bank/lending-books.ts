@@ -12,7 +12,7 @@ import {
 import { formatAmount } from '../../client/index.ts';
 import { HOUSEHOLDS_AT_ONCE, type Lending } from './lending.ts';
 
-/** Amounts are written out, as in `1,234.50`. */
+/** The demo's statistics on instalment loans. Amounts are formatted, as in `1,234.50`. */
 export interface LendingFigures {
   readonly borrowers: number;
   readonly loans: number;
@@ -21,12 +21,12 @@ export interface LendingFigures {
   readonly new_terms: number;
   readonly late_charges: string;
   readonly waived: string;
-  /** The first car, whose buyer is punctual. */
+  /** An example loan: the first car loan, whose borrower pays on time. */
   readonly car: Record<'price' | 'down' | 'rent' | 'balloon' | 'owed', string>;
-  /** The loan that is the most days past due. */
+  /** The loan with the most days past due. */
   readonly arrears: { borrower: string; loan: number; days_past_due: number; due: string };
   readonly write_offs: { loans: number; amount: string; recovered: string };
-  /** This has the credit lines too. */
+  /** All loans, including credit lines, grouped by days past due. */
   readonly loan_book: readonly {
     from_days: number;
     to_days: number | null;
@@ -36,7 +36,10 @@ export interface LendingFigures {
   }[];
 }
 
-/** Gives the figures of the report, and the books in the form of the lines that instalments.py prints. */
+/**
+ * Reads the instalment loans from the ledger. Returns the report's statistics, and CSV lines to
+ * compare with the output of instalments.py.
+ */
 export async function readLending(
   institution: Institution,
   lending: Lending,
@@ -107,7 +110,11 @@ export async function readLending(
   return { lines, figures };
 }
 
-/** Interest and principal of the line `loan` are the balances of the accounts. Penalty interest may not be booked yet. */
+/**
+ * Returns one loan's CSV lines in the format of instalments.py. In the `loan` line, interest and
+ * principal are account balances, while fees come from the schedule, because penalty interest may
+ * not be booked yet.
+ */
 function linesOf({ party, number }: Loan, standing: Standing): string[] {
   const { fees, interest, principal, owed, daysPastDue, claim, schedule } = standing;
   const line = (kind: string, ...fields: unknown[]) => [kind, party, number, ...fields].join();
@@ -124,7 +131,11 @@ function linesOf({ party, number }: Loan, standing: Standing): string[] {
   ];
 }
 
-/** Adds up by loan and day what has left the current account without an order, whatever the loans say. */
+/**
+ * Returns a CSV line for each loan and day with the sum that was collected automatically from the
+ * current account. It reads the transfers themselves, so it does not depend on the loans'
+ * schedules.
+ */
 async function collectionsOf(loans: readonly Loan[], today: Day): Promise<string[]> {
   const [{ institution, unit, party }] = loans as [Loan];
   const { client, controlRecords, firstDay } = institution;

@@ -24,26 +24,30 @@ import type { Deed, Household } from './households.ts';
 import { LIMIT } from './plan.ts';
 
 export const HOUSEHOLDS_AT_ONCE = 64;
-/** Salaries and purchases have a transfer code that the bank does not use. */
+/** Transfer code of salaries and purchases. The bank library does not use it. */
 const OUTSIDE = 99;
 
 /**
- * Does what the households do. Their deeds lie between one day's work and the next close, so that it
- * is certain what a collection finds on a current account.
+ * Performs the simulated households' actions on their instalment loans. Actions run between one
+ * day's end-of-day work and the next close, so the balance that a collection finds on a current
+ * account is deterministic.
  */
 export class Lending {
   readonly households: readonly Household[];
-  /** These are the credit lines of the merchants, and the draws that they were granted. */
+  /** The merchants' credit lines. */
   readonly lines: Loan[] = [];
+  /** The draws that merchants were granted. `line` is an index into `lines`. */
   readonly draws: (Omit<Sent, 'borrower'> & { readonly line: number })[] = [];
-  /** These have the form of the lines that instalments.py prints. */
+  /** Draws that were refused because of arrears, in the CSV format of instalments.py. */
   readonly refused: string[] = [];
+  /** Changes of terms that were refused, in the CSV format of instalments.py. */
   readonly refusedChanges: string[] = [];
+  /** Write-offs, in the CSV format of instalments.py. */
   readonly writeOffs: string[] = [];
   readonly #institution: Institution;
-  /** These are the ids of the payments from and to the outside. */
+  /** Transfer ids of the salaries and purchases. */
   readonly payments: bigint[] = [];
-  /** Each household's loans stand at their numbers. */
+  /** Each household's loans, indexed by loan number. Index 0 is a merchant's credit line. */
   readonly #loans = new Map<Household, Loan[]>();
 
   constructor(institution: Institution, households: readonly Household[]) {
@@ -140,7 +144,10 @@ export class Lending {
     await this.#move(loan, -amount);
   }
 
-  /** Money comes into the current account from outside the bank, or below 0 leaves it. */
+  /**
+   * Pays `amount` into the borrower's current account from outside the bank. A negative amount is
+   * paid out.
+   */
   async #move(loan: Loan, amount: bigint): Promise<void> {
     const { institution } = loan;
     const transfer = loan.transfer(

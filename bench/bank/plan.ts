@@ -1,27 +1,36 @@
 import { hash } from 'node:crypto';
 import { formatDay, parseDay } from '../../bank/index.ts';
 
-/** The year runs into a leap year, so that the day counts all differ. */
+/**
+ * The demo's first business day. The following year reaches into a leap year, so that all day count
+ * conventions give different results.
+ */
 export const FIRST_DAY = parseDay('firstDay', '2023-07-01');
-/** No borrower can reach this limit, even by drawing the most on every day. */
+/**
+ * Limit of every credit line, in minor units. No borrower can reach it, even by drawing the maximum
+ * every day.
+ */
 export const LIMIT = 10_000_000_000n;
 
-/** The products up to this one are credit lines. */
+/** Number of credit-line products. They are numbered from 1. */
 export const PRODUCTS = 4;
 export const DEPOSIT_CODES = { deposit: 2020, accrued: 2030, expense: 5010, tax: 2040 };
 const AMOUNT_MAX = 5_000_000;
-/** A borrower draws or repays about once in this many days. */
+/** Average number of days between a borrower's draws or repayments. */
 const DAYS_BETWEEN_ORDERS = 40;
 const ORDERS_A_DAY_MIN = 4;
 
 export interface Order {
-  /** Borrowers are counted from 0. */
+  /** Index of the borrower, counted from 0. */
   readonly borrower: number;
   readonly kind: 'draw' | 'repayment';
   readonly amount: bigint;
 }
 
-/** Gives the file of `bank open`. Most products change their rates after half of the days. */
+/**
+ * Returns the demo bank's charter, in the form of the file that `bank open` takes. Most products
+ * change their rates halfway through `days`.
+ */
 export function charterOf(days: number) {
   const from = formatDay(FIRST_DAY);
   const later = formatDay(FIRST_DAY + (days >> 1));
@@ -89,7 +98,10 @@ export function contractOf(borrower: number) {
   };
 }
 
-/** Everybody draws on the first day. No borrower has two orders in one day's list. */
+/**
+ * Returns a day's draws and repayments, at most one per borrower. On the first day every borrower
+ * draws.
+ */
 export function ordersOf(dayIndex: number, borrowers: number): Order[] {
   const amountOf = (borrower: number) =>
     BigInt(1 + drawn(`amount ${dayIndex} ${borrower}`, AMOUNT_MAX));
@@ -108,7 +120,10 @@ export function ordersOf(dayIndex: number, borrowers: number): Order[] {
   }));
 }
 
-/** Gives a number below `count` that looks random, and is the same in every run. */
+/**
+ * Returns a pseudo-random integer below `count` that depends only on the label `what`, so every run
+ * gets the same.
+ */
 export function drawn(what: string, count: number): number {
   return hash('sha256', what, 'buffer').readUInt32BE() % count;
 }

@@ -1,13 +1,20 @@
 import { Institution, TransferCode, workDays } from '../../bank/index.ts';
 import { type ClientOptions, EvenkeelClient, type Ledger } from '../../client/index.ts';
 
+/**
+ * A phase of the end-of-day job: taking the closing snapshot (`cut`), reading accounts, charging
+ * interest, or collecting instalments.
+ */
 export type Phase = 'cut' | 'reading' | 'charging' | 'collecting';
 type OnRequest = (
   phase: Phase,
   about?: { unit?: number | undefined; accountId?: bigint; answer?: Promise<unknown> },
 ) => void;
 
-/** Tells of each request of a day's job just after it is sent, and of an account that it is about. */
+/**
+ * A client that calls `onRequest` just after it has sent a request of the end-of-day job, with the
+ * phase and the unit or account concerned. Faults are injected from that hook.
+ */
 class RunnerClient extends EvenkeelClient {
   onRequest: OnRequest = () => {};
 
@@ -40,12 +47,12 @@ class RunnerClient extends EvenkeelClient {
 }
 
 /**
- * Does the days' work, and can be killed: it then loses its connections with requests under way, and
- * all that it knew, as a process would.
+ * An end-of-day runner whose crash can be simulated: like a killed process, it loses its
+ * connections with requests in flight, and all its cached state.
  */
 export class Runner {
   onRequest: OnRequest = () => {};
-  /** The runner is killed just after it has sent its next collection. */
+  /** If true, the runner is killed just after it has sent its next instalment collection. */
   isDoomed = false;
   deaths = 0;
   readonly #options: ClientOptions;
@@ -68,7 +75,10 @@ export class Runner {
     return this.#institution;
   }
 
-  /** A runner that was killed starts again. It is doomed only once a day, which limits the tries. */
+  /**
+   * Does all outstanding end-of-day work, and starts over if the runner is killed meanwhile. That
+   * happens at most once a day, which bounds the retries.
+   */
   async work(): Promise<void> {
     const { deaths } = this;
     try {
@@ -95,7 +105,8 @@ export class Runner {
         this.deaths += 1;
         this.close();
       };
-      // Every other time the collection is certainly booked, and the runner never hears of it.
+      // Every other time, wait for the response and drop it: the collection is booked, but the
+      // runner never learns that.
       if (this.deaths % 2 === 0) about!.answer!.then(die, die);
       else setImmediate(die);
     };

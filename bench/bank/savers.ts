@@ -17,23 +17,26 @@ export interface SaverFigures {
   readonly postings: number;
   readonly interest: string;
   readonly tax: string;
-  /** These were paid out at maturity, or closed before. */
+  /** Number of deposits that were paid out at maturity or closed early. */
   readonly closed: number;
 }
 
-/** A saver has one deposit, which opens on the day `start`. */
+/** A simulated customer with one deposit, which opens on the day `start`. */
 interface Saver {
   readonly party: bigint;
   readonly product: number;
   readonly start: Day;
   readonly maturity: Day | undefined;
-  /** The saver closes the deposit on this day, which may never come. */
+  /**
+   * Day on which the saver closes the deposit. It may be after its maturity or after the end of the
+   * run.
+   */
   readonly closing: Day;
   deposit?: Deposit;
 }
 
 const PRODUCTS = [21, 22, 23, 24];
-/** The products from this one on are term deposits. */
+/** Lowest product number of a term deposit. Lower numbers are savings. */
 const FIRST_TERM_PRODUCT = 23;
 const FIRST_PARTY = 1_000_001;
 const BORROWERS_A_SAVER = 10;
@@ -42,9 +45,12 @@ const DAYS_BETWEEN_MOVES = 15;
 const PAYMENT = 99;
 const PENALTY = 5_00n;
 
-/** Savers pay in and out, and some close their deposits early. deposits.py works out what they earn. */
+/**
+ * Simulates the demo's savers, who pay in and out, and sometimes close their deposits early.
+ * deposits.py computes what they should earn.
+ */
 export class Savers {
-  /** Each line is something that a saver has done. */
+  /** The lines of savers.csv: a header, then one for each action of a saver. */
   readonly deeds = ['customer,day,kind,amount,product,maturity'];
   readonly #institution: Institution;
   readonly #savers: Saver[];
@@ -82,7 +88,10 @@ export class Savers {
     });
   }
 
-  /** Gives the figures of the report, and the books in the form of the lines that deposits.py prints. */
+  /**
+   * Reads the deposits from the ledger. Returns the report's statistics, and CSV lines to compare
+   * with the output of deposits.py.
+   */
   async read(): Promise<{ figures: SaverFigures; lines: string[] }> {
     const { ledger } = this.#institution;
     const lines: string[] = [];
@@ -117,7 +126,10 @@ export class Savers {
     this.#did(saver, start, 'open', amount);
   }
 
-  /** An amount below 0 is taken out. Gives false if the account lacks it. */
+  /**
+   * Pays `amount` into an account from the bank's cash, or out of it if negative. Returns false if
+   * the transfer is refused, as for insufficient funds.
+   */
   async #pay(accountId: bigint, amount: bigint): Promise<boolean> {
     const { client, ledger } = this.#institution;
     const cash = this.#institution.own('cash');

@@ -20,9 +20,10 @@ import { slotOwners } from '../../server/core/topology.ts';
 import { concat } from '../../server/core/words.ts';
 import { MachineLoad } from '../machine-load.ts';
 
-// Bytes on disk for a transfer between random accounts, on a replica of four units. A seal comes every
-// ten minutes of made-up time, after one transfer for each 25 accounts. Ten days on a million accounts
-// are 58 million transfers, so one run scales the accounts down, and the other the time:
+// Measures the bytes on disk per transfer between random accounts, on one server with 4 units. An
+// epoch seal is taken every 10 minutes of simulated time, after one transfer for every 25 accounts.
+// Ten days on a million accounts would be 58 million transfers, so one run scales down the
+// accounts, and the other the time:
 //   node bench/books/measure-disk.ts --accounts 25000 --seals 1440
 //   node bench/books/measure-disk.ts --accounts 1000000 --seals 40
 
@@ -90,7 +91,10 @@ function apply(machine: Machine, subBatch: Uint32Array): void {
   machine.apply(machine.index + 1, 1, payload, unknown, []);
 }
 
-/** Gives each record of an entry to the unit that owns the account at `idWord`. */
+/**
+ * Splits a log entry's records by the unit that owns the account id at offset `idWord`, and applies
+ * each group to its unit.
+ */
 function route(entry: Uint32Array, idWord: number, pack: typeof entries.createAccountsSubBatch) {
   const first = layout.ENTRY_HEADER_WORDS + layout.SUB_BATCH_HEADER_WORDS;
   const records = rowsOf(entry.subarray(first), RECORD_WORDS);
@@ -98,7 +102,10 @@ function route(entry: Uint32Array, idWord: number, pack: typeof entries.createAc
     apply(units[unit - 1]!.machine, pack(concat(own), own.length));
 }
 
-/** Decides and completes all open crossings of a unit. No account has a limit, so all are booked. */
+/**
+ * Decides and completes all open cross-unit transfers that started in `home`. No account has a
+ * limit, so all succeed.
+ */
 function cross(home: Machine): void {
   const open = rowsOf(home.openCrossings(), layout.OPEN_ROW_WORDS);
   for (const [far, rows] of Map.groupBy(open, (row) => row[OpenRowWord.farUnit]!)) {
@@ -125,7 +132,10 @@ function seal(epoch: number): void {
   }
 }
 
-/** Free pages count, for files do not shrink. The WAL does not, for it has a limit. */
+/**
+ * Returns the total size of all units' SQLite files called `name`. Free pages count, because files
+ * do not shrink. The WAL does not, because its size is bounded.
+ */
 function bytesOnDisk(name: string): number {
   return units.reduce((sum, { machine }) => {
     const database = new Sqlite(join(folder, `${name}-${machine.unit}`), { readonly: true });

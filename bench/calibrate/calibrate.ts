@@ -10,18 +10,19 @@ interface Measured {
   readonly cores: number;
   readonly node: string;
   /**
-   * The machine's average load over the minute before: the work of others makes all of it dearer.
+   * The machine's load average over the minute before the calibration. Other load makes all
+   * measured costs higher.
    */
   readonly loadAverage: number;
   /**
-   * All CPU was multiplied by this share, which is what it costs on the idle machine over what it
-   * cost on the busy one.
+   * Factor by which all measured CPU costs were multiplied: their cost on the idle machine divided
+   * by their cost on the busy one.
    */
   readonly scale: number;
 }
 
 export interface Calibration {
-  /** The costs in the form of sim/world/costs.json. */
+  /** The simulator's cost model, in the format of sim/world/costs.json. */
   readonly costs: {
     readonly measured: Measured;
     readonly logic: Readonly<Record<(typeof LOGIC)[number], number>>;
@@ -29,7 +30,7 @@ export interface Calibration {
     readonly client: Readonly<Record<(typeof CLIENT)[number], number>>;
     readonly disk: DiskTimes;
   };
-  /** The average share by which the CPU of a run is missed. */
+  /** Mean relative error with which the fitted costs predict the measured CPU times. */
   readonly errors: { readonly logic: number; readonly storage: number; readonly client: number };
 }
 
@@ -49,7 +50,10 @@ const LOGIC = [
 const STORAGE = ['commitUs', 'rowKibUs'] as const;
 const CLIENT = ['requestUs', 'transferUs'] as const;
 
-/** Measures what this machine's CPU and disk take for what servers and clients do. */
+/**
+ * Measures the CPU and disk cost of servers' and clients' operations on this machine, and fits the
+ * simulator's cost model to them.
+ */
 export async function calibrate(
   options: RegimeOptions & { readonly scale: number },
 ): Promise<Calibration> {

@@ -4,9 +4,9 @@ import { promisify } from 'node:util';
 import { median, quantile } from '../../sim/report/quantile.ts';
 
 export interface DiskTimes {
-  /** How long a write of 4 KiB takes, as quantiles at equal shares. */
+  /** Distribution of the time for a 4 KiB write, as 41 evenly spaced quantiles. */
   readonly writeUs: readonly number[];
-  /** How much longer a write takes for each further KiB. */
+  /** Extra time that a write takes for each further KiB. */
   readonly writeKibUs: number;
   readonly syncUs: readonly number[];
 }
@@ -17,8 +17,8 @@ const LARGE_BYTES = 512 << 10;
 const LARGE_ROUNDS = 60;
 const FILE_BYTES = 32 << 20;
 /**
- * The quantiles lie 2.5 % apart. The last one leaves out the very longest times, which are somebody
- * else's on a shared machine.
+ * The quantiles to report, 2.5 % apart. The last is 99.5 %, because on a shared machine the very
+ * longest times are caused by other users.
  */
 const SHARES = Array.from({ length: 41 }, (_, i) => Math.min(0.995, i / 40));
 
@@ -26,8 +26,8 @@ const writeAt = promisify(write);
 const sync = promisify(fdatasync);
 
 /**
- * Measures how long writes and syncs take where `folder` lies, in a file of a log's size. Each
- * takes a trip through Node's pool, of which a server's flush thread saves some.
+ * Measures write and fdatasync times on the disk of `folder`, in a preallocated 32 MiB file. Each
+ * call includes a trip through Node's thread pool, which a server's flush thread partly avoids.
  */
 export async function measureDisk(folder: string): Promise<DiskTimes> {
   const own = mkdtempSync(join(folder, 'evenkeel-disk-'));

@@ -8,23 +8,27 @@ import { knownLoad, type Load, loadAtRate, loadFully, openLoad } from '../runner
 import { type ThreadUsage, threadUsageBy, threadUsageOf } from '../threads.ts';
 import type { Sample } from './solve.ts';
 
-/** A cluster of so many units under one kind of load. */
+/** One calibration scenario: a number of units and a kind of load. */
 export interface Regime {
   readonly units: number;
-  /** How many transfers a request has. */
+  /** Transfers per request. */
   readonly batch: number;
-  /** How many transfers a second are asked for; `most` means as many as the cluster takes. */
+  /** Offered load in transfers per second. `most` means as many as the cluster accepts. */
   readonly rate: number | 'most';
-  /** This share of transfers goes between units. By default none does. */
+  /** Fraction of transfers that cross units. The default is 0. */
   readonly crossings?: number;
-  /** Only the server at this index gets requests. By default all get the same. */
+  /**
+   * Index of the only server that gets requests. By default they are spread evenly over all
+   * servers.
+   */
   readonly gateway?: number;
 }
 
 /**
- * Regimes with the same number of units stand together, so that a cluster is started once for each
- * number. Where all gateways get the same, a server's transfers as a gateway are a fixed multiple of
- * those that it applies. Only the regimes with crossings, or with one gateway, tell these costs apart.
+ * The calibration scenarios. Those with the same number of units share a cluster. With evenly
+ * spread requests, a server's work as a gateway is proportional to the transfers that it applies,
+ * so only the scenarios with cross-unit transfers or a single gateway let the fit separate these
+ * two costs.
  */
 export const REGIMES: readonly Regime[] = [
   { units: 4, batch: 1, rate: 0 },
@@ -57,12 +61,16 @@ export interface RegimeOptions extends Omit<OnClusterOptions, 'units'> {
 
 const ACCOUNTS = 10_000;
 const WARM_UP_SECONDS = 3;
-/** The books of a unit that has fallen idle get their last fold within a second. */
+/**
+ * Pause after a load, so that its background work is counted. An idle unit does its last write-back
+ * within 1 s.
+ */
 const SETTLE_MS = 1_500;
 const TICK_MS = 5;
 
 /**
- * Measures what servers and clients do, and what that costs them, under one load after the other.
+ * Runs every scenario in REGIMES, and returns samples of operation counts with the CPU time that
+ * servers and clients spent on them.
  */
 export async function measureRegimes(options: RegimeOptions): Promise<Samples> {
   const samples: Samples = { logic: [], storage: [], client: [] };
@@ -142,12 +150,13 @@ async function measure(
     const requests = transfers / regime.batch;
     const asGateway =
       regime.gateway === undefined ? 1 / servers.length : Number(regime.gateway === i);
-    // The simulator counts each of a crossing's three steps as a transfer.
+    // The simulator counts each of the three steps of a cross-unit transfer as a transfer.
     const steps = transfers * (1 + 2 * (regime.crossings ?? 0));
-    // A request of random accounts meets so many units.
+    // Expected number of units that a request with random accounts touches.
     const parts = regime.units * (1 - (1 - 1 / regime.units) ** regime.batch);
     const used = threadUsageBy((field) => after.cpu[i]![field] - before.cpu[i]![field]);
-    // The simulator has two threads: the collector and the flushes count with the logic.
+    // The simulator models two threads, so garbage collection and log flushes count towards the
+    // logic thread.
     samples.logic.push({
       us: used.logicUs + used.flushUs + used.restUs,
       counts: {
@@ -163,7 +172,7 @@ async function measure(
   }
 }
 
-/** Returns the number of transfers that were booked. */
+/** Applies the scenario's load for `seconds`, and returns the number of transfers booked. */
 async function book({ rate, batch }: Regime, load: Load, seconds: number): Promise<number> {
   if (rate === 'most') return (await loadFully({ ...load, batch }, seconds)).answered;
   if (rate > 0) return (await loadAtRate({ ...load, batch }, rate, seconds)).tookMs.length * batch;
@@ -198,7 +207,10 @@ function workOf(i: number, id: number, before: Snapshot, after: Snapshot, server
   };
 }
 
-/** Counts the frames that a server has sent, and those that others have sent to it. */
+/**
+ * Counts the peer frames, and their bytes, sent and received by the server that has index `i` and
+ * id `id`.
+ */
 function framesOf(statuses: readonly ControlStatus[], i: number, id: number) {
   let count = 0;
   let bytes = 0;

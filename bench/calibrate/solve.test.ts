@@ -4,8 +4,8 @@ import { meanError, predicted, type Sample, solveCosts } from './solve.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 
-describe('costs out of samples', () => {
-  it('are found again where samples are exact', () => {
+describe('costs fitted to samples', () => {
+  it('are recovered from exact samples', () => {
     const cost = fc.double({ min: 0, max: 100, noNaN: true });
     fc.assert(
       fc.property(cost, cost, cost, (a, b, c) => {
@@ -24,7 +24,7 @@ describe('costs out of samples', () => {
     );
   });
 
-  it('are never below zero, though a sample with more of it cost less', () => {
+  it('are never negative, even if a sample with more operations cost less', () => {
     const samples: Sample[] = [
       { counts: { a: 1, b: 0 }, us: 100 },
       { counts: { a: 1, b: 50 }, us: 80 },

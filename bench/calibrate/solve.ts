@@ -1,4 +1,7 @@
-/** What was done, by name, and what it cost together. */
+/**
+ * One observation for the cost fit: how often each operation happened, and their total CPU time in
+ * µs.
+ */
 export interface Sample {
   readonly counts: Readonly<Record<string, number>>;
   readonly us: number;
@@ -8,8 +11,8 @@ const ROUNDS_MAX = 200_000;
 const STEP_MIN = 1e-9;
 
 /**
- * Finds the cost of each thing, none below zero, with the least squares of relative errors: one
- * coefficient after the other is set to its best until none moves any more.
+ * Fits a cost in µs to each named operation, by non-negative least squares on the relative errors.
+ * Uses coordinate descent until no cost changes any more.
  */
 export function solveCosts<Name extends string>(
   names: readonly Name[],
@@ -38,7 +41,7 @@ export function solveCosts<Name extends string>(
   return Object.fromEntries(names.map((name, i) => [name, costs[i]!])) as Record<Name, number>;
 }
 
-/** Gives the average share by which the cost of a sample is missed. */
+/** Returns the mean relative error of the CPU times that `costs` predict for `samples`. */
 export function meanError(
   costs: Readonly<Record<string, number>>,
   samples: readonly Sample[],

@@ -7,20 +7,20 @@ import { runLoadThread } from '../runner/thread.ts';
 import { loanOf, type Plan } from './plan.ts';
 
 export interface CustomersTask {
-  /** Each list of addresses gets a client. */
+  /** One list of server addresses for each client to create. */
   readonly addresses: readonly (readonly string[])[];
   readonly ledger: Ledger;
   readonly plan: Plan;
   readonly perSecond: number;
-  /** This share of the transfers goes between units. */
+  /** Fraction of the payments that cross units. */
   readonly crossings: number;
 }
 
 const DRAW_SHARE = 0.05;
 const DRAW_AMOUNT = 10_000n;
-/** The bank gives this code of transfers no meaning. */
+/** Transfer code of the customers' payments. It has no meaning to the bank library. */
 const PAYMENT_CODE = 100;
-/** With one unit, or few borrowers, there may be no payee of the kind that is looked for. */
+/** Limit on the tries to find a payee in the wanted unit. With few borrowers there may be none. */
 const PAYEE_TRIES_MAX = 256;
 
 const { addresses, ledger, plan, perSecond, crossings } = workerData as CustomersTask;

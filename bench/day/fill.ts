@@ -7,14 +7,18 @@ import { accountsOf, grantOf } from '../../bank/loans/open.ts';
 import { chain, id, isChainDone } from '../../client/index.ts';
 import { loanOf, type Plan } from './plan.ts';
 
-/** The five accounts of this many loans fill one request. */
+/** Loans opened per request. Their 5 accounts each make up the maximum of 8,190 events. */
 export const LOANS_A_REQUEST = 1_638;
 const REQUESTS_AT_ONCE = 4;
-/** The customers of a run can use up neither the limit nor what was drawn. */
+/** Limit of every credit line, in minor units: too high for the customers to reach during a run. */
 const LIMIT = 10_000_000_000n;
+/** Minimum first draw, in minor units: more than a customer can spend during a run. */
 const DRAWN_MIN = 10_000_000n;
 
-/** Opens all loans and draws on each, with what `openLoan` and `draw` book, but in large requests. */
+/**
+ * Opens all credit lines of `plan` and draws on each. Books the same records as `openLoan` and
+ * `draw`, but in large batches. `report` gets the number of loans done so far.
+ */
 export async function fill(
   institution: Institution,
   plan: Plan,
@@ -41,7 +45,10 @@ export async function fill(
   });
 }
 
-/** The limit is there before the draw, because a unit applies the transfers of a request in order. */
+/**
+ * Returns the two chains that grant a new credit line's limit and draw on it. They can share a
+ * request, because a unit applies its transfers in order.
+ */
 function firstChainsOf(loan: Loan) {
   const { once, granting } = grantOf(loan, LIMIT);
   const amount = DRAWN_MIN + ((loan.party * 7_919n) % DRAWN_MIN);
@@ -51,6 +58,9 @@ function firstChainsOf(loan: Loan) {
   ];
 }
 
+/**
+ * Sends all `chains` of linked accounts or transfers in one request, and throws if any is refused.
+ */
 export async function createChains<Event>(
   chains: readonly (readonly Event[])[],
   create: (events: Event[]) => Promise<readonly { readonly status: string }[]>,

@@ -7,17 +7,20 @@ import {
   tookWithin,
 } from '../runner/timings.ts';
 
-/** A phase has some spans of time in each round. */
+/** The time spans during which one phase of the benchmark ran, grouped by round. */
 export type Rounds = readonly (readonly Span[])[];
 
-/** Customers saw this in all rounds of a phase together. */
+/** The customers' requests and latency during one phase of the benchmark, over all rounds. */
 export interface Phase {
   readonly seconds: number;
   readonly requests: number;
   readonly latency_ms: Latency;
 }
 
-/** The ratios are to the customers alone in the same rounds, and null where a phase had no request. */
+/**
+ * A phase's latency, with its ratios to the baseline (customers alone) of the same rounds. A ratio
+ * is null if either side had no request.
+ */
 export interface ComparedPhase extends Phase {
   readonly p50_ratio: number | null;
   readonly p99_ratio: number | null;

@@ -2,25 +2,38 @@ import { partsOf } from '../../bank/basics/dates.ts';
 import { type Day, formatDay, type Institution, Loan, parseCharter } from '../../bank/index.ts';
 import { BACKDATED_DAYS_MAX } from '../../bank/institution/calendar.ts';
 
-/** The loans and their due days follow from these numbers, so each thread can work them out. */
+/**
+ * Size of a `bench day` run. All loans and their due dates derive from it, so each thread can
+ * compute them on its own.
+ */
 export interface Plan {
   readonly borrowers: number;
-  /** This many borrowers are due in each round. No borrower is due in two rounds. */
+  /** Number of borrowers whose interest is due in each round. No borrower is due in two rounds. */
   readonly due: number;
   readonly rounds: number;
 }
 
-/** A round takes two dates, and all due dates lie in the first month. */
+/**
+ * Maximum number of rounds: each takes 2 business days, and all due dates must be in the first
+ * month.
+ */
 export const ROUNDS_MAX = 13;
 
 const PRODUCT = 1;
 const MARGINS = 61;
-/** Margins lie 0.05 % apart. */
+/** Difference between adjacent interest margins: 0.05 %, in millionths. */
 const MARGIN_STEP = 500;
-/** The institution opens on this date of a month, so no round reaches it. */
+/**
+ * Day of the month on which the institution opens. No round charges the loans that are due on this
+ * date.
+ */
 const FIRST_DATE = 1;
 
-/** Ids are derived from days, so the days are as recent as those of a rehearsal can be. */
+/**
+ * Returns the charter of a bank that can run through `days` business days without reaching `today`.
+ * It starts as late as possible, on the 1st of a month, because ids are derived from days and
+ * should be recent.
+ */
 export function charterOf(days: number, today: Day) {
   const latest = today - days - BACKDATED_DAYS_MAX;
   const from = formatDay(latest - partsOf(latest).date + FIRST_DATE);
@@ -34,7 +47,7 @@ export function charterOf(days: number, today: Day) {
   });
 }
 
-/** Borrowers are counted from 0. */
+/** Returns the credit line of a borrower, counted from 0, without reading the ledger. */
 export function loanOf(institution: Institution, plan: Plan, borrower: number): Loan {
   return new Loan(institution, BigInt(borrower + 1), {
     product: PRODUCT,
@@ -45,8 +58,9 @@ export function loanOf(institution: Institution, plan: Plan, borrower: number): 
 }
 
 /**
- * The borrowers form `due` groups of neighbours, and each round takes one of each group, so that its
- * charges lie all over the books. They are charged by the work of the round's second day.
+ * Returns the day of the month on which a borrower's interest is due. The borrowers form `due`
+ * contiguous groups, and each round charges one from each group on its second day, so that the
+ * charges are scattered over the books.
  */
 function dueDateOf({ borrowers, due, rounds }: Plan, borrower: number): number {
   const group = Math.floor((borrower * due) / borrowers);

@@ -22,7 +22,7 @@ export interface DayBenchOptions
   readonly rates: Rates;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench day`, as `--json` prints it. */
 export interface DayBenchReport {
   readonly ok: boolean;
   readonly borrowers: number;
@@ -40,29 +40,41 @@ export interface DayBenchReport {
   readonly cuts: number;
   readonly loans_read_per_second: number;
   readonly charges: number;
-  /** This rate is over the whole work of the days with charges, which reads all loans too. */
+  /**
+   * Interest charges per second of end-of-day work on the days with charges. That time includes
+   * reading all loans.
+   */
   readonly charges_per_second: number;
-  /** This rate is over the time that those days took more than the others, or null if they took none. */
+  /**
+   * Interest charges per second of the extra time that days with charges took over days without.
+   * Null if they took no longer.
+   */
   readonly charges_per_second_beyond_reading: number | null;
-  /** This is null if the check was left out. */
+  /** Speed of the consistency check of the last day. Null if the check was skipped. */
   readonly check: { readonly accounts: number; readonly accounts_per_second: number } | null;
-  /** The machine had this load over the last minute of the rounds. */
+  /** The machine's 1-minute load average at the end of the rounds. */
   readonly load_average: number;
   readonly wrong: readonly string[];
 }
 
-/** Large requests may wait long on a busy machine. Only the filling is this patient. */
+/**
+ * Client options for opening the loans only: a long retry window, because large requests may wait
+ * long on a busy machine.
+ */
 const FILL_PATIENCE = { retryWindowMs: 120_000 };
 const SETTLE_MS_MAX = 1_800_000;
 
-/** Measures what a business day's cut and work cost the customers, and how fast the work is. */
+/**
+ * Measures how fast a business day's close and end-of-day work are, and how much they raise the
+ * customers' latency.
+ */
 export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
   return onCluster(options, { zones: 3 }, async (cluster, [client]) => {
     const { plan, perSecond, crossings, rates } = options;
     const { ledger, fillSeconds } = await openBank(cluster, options);
     const runner = await Institution.load(client!, ledger);
     const work = startWork(cluster, ledger, rates);
-    // The customers are in the two zones of the city.
+    // Customers use the servers of the two zones in the main city.
     const addresses = cluster.servers.slice(0, 2).map(({ id }) => addressesFrom(cluster, id));
     const task: CustomersTask = { addresses, ledger, plan, perSecond, crossings };
     const [timeline, requests] = await withLoadThread(cluster, CUSTOMERS_WORKER, task, () =>

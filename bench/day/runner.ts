@@ -10,7 +10,7 @@ import type { Work } from './work.ts';
 
 export interface RunnerOptions extends Pick<OnClusterOptions, 'progress' | 'onWait' | 'signal'> {
   readonly plan: Plan;
-  /** In each round the customers are alone for this long. */
+  /** Length of the baseline phase of each round, in which only the customers' load runs. */
   readonly seconds: number;
 }
 
@@ -23,30 +23,41 @@ export interface Timeline {
   readonly afterCuts: Rounds;
   readonly lastDay: Day;
   readonly charges: number;
-  /** Each line names a day whose work was not that of the plan. */
+  /**
+   * One message for each day whose end-of-day work did not process the planned number of loans and
+   * charges.
+   */
   readonly wrong: readonly string[];
 }
 
 const CUTS_A_SECOND = 2;
 const BEFORE_CUT_MS = 1_000;
 /**
- * Within this time the books take a cut in, and the audit logs hash the accounts that have changed.
- * A bank cuts once a day, so no cut must meet the work that the one before has left.
+ * Length of the phase after a day's close, in which the books store its snapshot and the audit logs
+ * hash the changed accounts. A real bank closes once a day, so the next close must not overlap this
+ * work.
  */
 const AFTER_CUT_MS = 2_500;
-/** The servers still write what a phase has left them, which must not count as customers alone. */
+/**
+ * Pause before each baseline phase, as a fraction of its length, so that the servers can finish
+ * writing what the previous phase left.
+ */
 const REST_SHARE = 0.4;
-/** Servers that still compile would slow the first phase alone, and so flatter all ratios. */
+/**
+ * Length of the warm-up, as a multiple of `seconds`. If V8 were still compiling, the first baseline
+ * would be slow, which would flatter all ratios.
+ */
 const WARM_UP_TIMES = 6;
 
-/** Says how many business days `runRounds` closes. */
+/** Returns the number of business days that `runRounds` closes. */
 export function daysOf({ plan, seconds }: RunnerOptions): number {
   return 1 + plan.rounds * (2 + seconds * CUTS_A_SECOND);
 }
 
 /**
- * Closes days and does their work as a scheduler would, and notes when. The many cuts come after all
- * rounds of work, because days are worked in order and each would need a reading of all loans.
+ * Closes business days and runs their end-of-day work, and records the time spans of each phase.
+ * The many closes that are timed on their own come last, because days are worked in order, and each
+ * would otherwise need a pass over all loans.
  */
 export async function runRounds(
   runner: Institution,
@@ -87,7 +98,7 @@ export async function runRounds(
       charging: () => closeAndWork(plan.due),
     },
   );
-  // This cut seals the last charges, which would slow the customers alone before the next ones.
+  // This close seals the last charges, which would otherwise slow the baseline of the timed closes.
   await cut();
   await pause(Math.min(PACED_MS_MAX, seconds * 2_000));
   const [aloneBeforeCuts, cuts, afterCuts]: [Span[][], Span[][], Span[][]] = [[], [], []];
@@ -106,7 +117,10 @@ export async function runRounds(
   return { ...worked, aloneBeforeCuts, cuts, afterCuts, ...done };
 }
 
-/** The books count, since a runner does not know a charge for its own if it had to send it again. */
+/**
+ * Counts the interest charges for `day` in the ledger. The runner's own count can be too low,
+ * because it does not recognize a charge as its own after resending it.
+ */
 async function chargesThrough({ client, ledger }: Institution, day: Day): Promise<number> {
   const query = { ledger: ledger.number, code: TransferCode.charge, userData32: day };
   return (await Array.fromAsync(client.queryTransfers(query))).length;

@@ -8,7 +8,10 @@ const { addresses, ledger, rates } = workerData as WorkData;
 const institution = await Institution.load(new EvenkeelClient({ addresses }), ledger);
 const tell = (news: WorkNews) => parentPort!.postMessage(news);
 
-/** Each day has a pace of its own, as each command has. An older one would have time to make up. */
+/**
+ * Does the outstanding end-of-day work, and posts its progress. Uses a new rate limiter each time,
+ * as a command would, because an old one would allow a burst for the idle time.
+ */
 async function work(): Promise<void> {
   const onLoans = (_: unknown, loans: number) => tell({ loans, isDone: false });
   const days = await Array.fromAsync(workDays(institution, onLoans, new WorkPace(rates)));
@@ -16,5 +19,5 @@ async function work(): Promise<void> {
 }
 
 giveWayToServers();
-// A rejection ends the thread, and its owner hears the error.
+// A rejection ends the thread, and its parent receives the error.
 parentPort!.on('message', () => void work());

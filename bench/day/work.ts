@@ -17,12 +17,15 @@ export interface WorkNews {
   readonly isDone: boolean;
 }
 
-/** Does the work of all closed days that lack it, and gives the number of loans on the last one. */
+/**
+ * Does the outstanding end-of-day work of all closed days, and returns the number of loans
+ * processed on the last one. `report` gets the running count.
+ */
 export type Work = (tell: (loans: number) => void, signal?: AbortSignal) => Promise<number>;
 
 /**
- * Starts a thread for the days' work. Commands take a cut at their usual priority and then work at the
- * lowest, and a thread that has once given way can't rise again for the next cut.
+ * Starts a worker thread for the end-of-day work. The real commands close a day at normal priority
+ * and then work at the lowest, and a thread cannot raise its priority again for the next close.
  */
 export function startWork(cluster: LocalCluster, ledger: Ledger, rates: Rates): Work {
   const addresses = addressesFrom(cluster, cluster.servers[0]!.id);

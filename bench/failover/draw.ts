@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 const WORDS = 8;
 
 /**
- * Draws by a seed and a name alone: round 137 is the same whether or not 136 others came before it.
+ * A seeded random generator (SHA-256 in counter mode). Its sequence depends only on `seed` and
+ * `name`, so round 137 is the same whether or not 136 rounds ran before it.
  */
 export class Draw {
   readonly #name: string;
@@ -15,7 +16,7 @@ export class Draw {
     this.#name = `${seed}/${name}`;
   }
 
-  /** Draws a whole number from `low` to `high`, both included. */
+  /** Returns a random integer from `low` to `high`, both included. */
   integer(low: number, high: number): number {
     return low + Math.floor((this.#next() / 2 ** 32) * (high - low + 1));
   }
@@ -28,7 +29,7 @@ export class Draw {
     return items[this.integer(0, items.length - 1)]!;
   }
 
-  /** Gives the items in a drawn order. */
+  /** Returns the items in random order. */
   shuffled<T>(items: readonly T[]): T[] {
     const left = [...items];
     return items.map(() => left.splice(this.integer(0, left.length - 1), 1)[0]!);

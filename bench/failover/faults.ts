@@ -2,29 +2,41 @@ import type { Leading } from '../../live/checks/views.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
 import type { Round } from './plan.ts';
 
-/** Faults that begin together. */
+/** One step of a failover round: faults that are injected at the same moment. */
 export interface Blow {
   readonly faults: readonly Fault[];
-  /** Null means until the round's last blow is over and all servers are ready. */
+  /**
+   * How long the faults last. Null means until the round's last step is over and all servers are
+   * ready.
+   */
   readonly forMs: number | null;
-  /** The time from the end of this blow to the next one. */
+  /** Pause between the end of this step and the next step. */
   readonly thenMs?: number;
 }
 
-/** A round's fault, aimed at servers. */
+/** A failover round's fault, resolved to specific servers. */
 export interface Aimed {
   readonly text: string;
   readonly blows: readonly Blow[];
-  /** These zones lose their own server. */
+  /** The zones whose servers are victims of the fault. */
   readonly lostZones: readonly string[];
-  /** The clients of these units must feel the fault. */
+  /**
+   * The units whose clients should see an interruption: those led by a victim, or all units if the
+   * quorum is lost.
+   */
   readonly affected: ReadonlySet<number>;
 }
 
-/** A client that connects must be left waiting for longer than it is ready to wait. */
+/**
+ * Minimum time for which a frozen server accepts connections without answering. It must be longer
+ * than a connecting client is willing to wait.
+ */
 const SWALLOW_MS_MIN = 1_500;
 
-/** Turns a round into faults of the simulator's kinds. `servers` lead most units first. */
+/**
+ * Picks a round's victims, and returns the faults to inject into them. `servers` must be sorted by
+ * the number of units that they lead, most first.
+ */
 export function aim(round: Round, servers: readonly Leading[]): Aimed {
   const { rank, holdMs, betweenMs } = round;
   const leading = servers.filter(({ leads }) => leads.length > 0);

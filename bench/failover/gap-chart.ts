@@ -17,7 +17,10 @@ const LEGEND_HEIGHT = 30;
 const ROW_HEIGHT = 38;
 const LEGEND_STEP = 270;
 
-/** Both kinds of clients differ by shape too, for those who see no colours and for grey paper. */
+/**
+ * The chart's two series of clients. They differ in shape as well as colour, for colour-blind
+ * readers and greyscale prints.
+ */
 const CLIENTS = [
   {
     lost: false,
@@ -33,7 +36,10 @@ const CLIENTS = [
   },
 ] as const;
 
-/** Draws a row for each kind of fault, and in it the gaps of each of these rounds. */
+/**
+ * Returns an SVG chart with a row for each kind of fault, and in it a mark for each round's gap
+ * (the longest time without a response).
+ */
 export function gapChart(rounds: readonly RoundReport[]): string {
   const scale = scaleFor(CLIENTS.flatMap(({ lost }) => gapsOf(rounds, lost)));
   const rows = FAULT_KINDS.map((kind) => rounds.filter((round) => round.kind === kind))
@@ -45,7 +51,10 @@ export function gapChart(rounds: readonly RoundReport[]): string {
   return svg(WIDTH, bottom + 20, { 'aria-label': label }, [legend(), grid, ...rows]);
 }
 
-/** The scale has as many decades as the gaps need, with ticks at 1, 2 and 5. */
+/**
+ * Returns a logarithmic scale that covers all gaps, with ticks at 1, 2 and 5 times each power of
+ * 10.
+ */
 function scaleFor(gapsMs: readonly number[]): Scale {
   const [min, max] = [Math.max(1, Math.min(100, ...gapsMs)), Math.max(1_000, ...gapsMs)];
   const { at, ticks } = logScale(min, max, LEFT, WIDTH - RIGHT);

@@ -18,7 +18,7 @@ describe('a gap', () => {
     expect(longestGapMs([asked(1, 105, 110), asked(1, 115, null)], new Set([1]), WINDOW)).toBe(90);
   });
 
-  it('counts each unit for itself: answers of one do not cover the silence of another', () => {
+  it("is measured per unit: one unit's answers do not hide another's silence", () => {
     const view = [asked(1, 105, 110), ...[120, 140, 160, 180].map((ms) => asked(2, ms, ms))];
     expect(longestGapMs(view, new Set([1, 2]), WINDOW)).toBe(90);
     expect(longestGapMs(view, new Set([2]), WINDOW)).toBe(20);
@@ -29,7 +29,7 @@ describe('a gap', () => {
     expect(longestGapMs([asked(1, 50, 60)], new Set(), WINDOW)).toBe(0);
   });
 
-  it('takes an answer over two units for both', () => {
+  it('counts a cross-unit answer for both units', () => {
     const crossing = { units: [1, 2], dueMs: 120, answeredMs: 150 };
     expect(longestGapMs([crossing], new Set([1, 2]), WINDOW)).toBe(50);
   });

@@ -1,15 +1,15 @@
-/** A transfer as its client saw it. All times are of one clock. */
+/** The timing of one transfer as its client saw it. All times are on one clock. */
 export interface Asked {
-  /** The units of its accounts. */
+  /** The units of the transfer's two accounts. */
   readonly units: readonly number[];
   readonly dueMs: number;
-  /** Null if the client has given up. */
+  /** Time of the response. Null if there was none, as when the client gave up. */
   answeredMs: number | null;
 }
 
 /**
- * Finds the longest time within a window in which a client had no answer from one of `units`, the
- * worst of them. A refusal by the ledger's rules is an answer.
+ * Returns the longest time within `window` in which some unit of `units` answered none of the
+ * transfers. A refusal by the ledger's rules counts as a response.
  */
 export function longestGapMs(
   asked: readonly Asked[],
@@ -32,7 +32,10 @@ export function longestGapMs(
   return longest;
 }
 
-/** Finds the longest time from when a transfer was due to its answer. */
+/**
+ * Returns the highest latency, from the scheduled send time, of the answered transfers that touch
+ * one of `units`.
+ */
 export function slowestMs(asked: readonly Asked[], units: ReadonlySet<number>): number {
   let slowest = 0;
   for (const { units: touched, dueMs, answeredMs } of asked) {
@@ -42,10 +45,10 @@ export function slowestMs(asked: readonly Asked[], units: ReadonlySet<number>): 
   return slowest;
 }
 
-/** Each class of the histogram ends below one of these values; one more has no end. */
+/** Exclusive upper bounds of the histogram's buckets. A last bucket is unbounded. */
 const CLASSES_MS = [50, 100, 150, 200, 300, 400, 500, 650, 800, 1_200, 2_000, 3_000] as const;
 
-/** Counts how many gaps fall into each class. */
+/** Counts the gaps (in ms) in each bucket of CLASSES_MS. */
 export function histogram(gaps: readonly number[]): { label: string; count: number }[] {
   const edges: readonly number[] = [0, ...CLASSES_MS];
   return edges.map((low, i) => {

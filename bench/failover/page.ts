@@ -13,7 +13,10 @@ import {
   summarize,
 } from './report.ts';
 
-/** A report as one page without anything from elsewhere. `again` is the command that repeats it. */
+/**
+ * Renders a failover report as a self-contained HTML page. `again` is the command that repeats the
+ * run.
+ */
 export function pageOf(report: FailoverReport, again: string): string {
   const { rounds, seed } = report;
   const bitten = rounds.filter((round) => round.bitten);

@@ -10,7 +10,7 @@ describe('a plan of rounds', () => {
     expect(planned(7, 50)).not.toEqual(planned(8, 50));
   });
 
-  it('gives a round alone as it gives it among all', () => {
+  it('gives the same round alone as among all others', () => {
     expect(planRound(7, 37, FAULT_KINDS)).toEqual(planned(7, 50)[36]);
   });
 

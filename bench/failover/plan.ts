@@ -1,6 +1,9 @@
 import { Draw } from './draw.ts';
 
-/** These faults are done to the cluster, one a round. The texts are for people. */
+/**
+ * The kinds of fault that `bench failover` injects, one per round, each with its description for
+ * reports.
+ */
 export const FAULTS = {
   kill: 'kill -9 of a server',
   'kill twice': 'kill -9, and again while it starts',
@@ -21,32 +24,38 @@ export type FaultKind = keyof typeof FAULTS;
 export const FAULT_KINDS = Object.keys(FAULTS) as FaultKind[];
 
 /**
- * All that is drawn for a round. Who leads is known only when the round comes, so victims are
- * ranks, not servers.
+ * The random choices for one round of `bench failover`. Victims are given as ranks, because the
+ * leaders are not known until the round starts.
  */
 export interface Round {
-  /** The first round has the number 1. */
+  /** Round number, counted from 1. */
   readonly number: number;
   readonly kind: FaultKind;
   /**
-   * The rank of the victim among the servers that lead any unit, where 0 leads most. Null stands
-   * for a server that leads least.
+   * Index of the victim among the servers that lead a unit, modulo their number; 0 leads the most.
+   * Null selects the server that leads the fewest.
    */
   readonly rank: number | null;
-  /** The rank, among the two servers that are left, of the other end or the other victim. */
+  /**
+   * Which of the two remaining servers (0 or 1) is the second victim, or the other end of a cut
+   * link.
+   */
   readonly otherRank: number;
   /** How long the load runs before the fault. */
   readonly leadMs: number;
-  /** How long the fault lasts; a killed server is started again after it. */
+  /** How long the fault lasts. A killed server is restarted after this time. */
   readonly holdMs: number;
-  /** The time between the two blows of a fault that has two. */
+  /** Pause between the two steps of a fault that kills twice. */
   readonly betweenMs: number;
 }
 
-/** A victim that leads nothing proves little, and yet must be survived. */
+/**
+ * Probability that the victim is the server that leads the fewest units. Such a fault proves
+ * little, but must be survived too.
+ */
 const FOLLOWER_SHARE = 0.08;
 
-/** Draws a round. Every kind of fault comes once before any comes again. */
+/** Derives round `number` from the seed. Every kind of fault occurs once before any is repeated. */
 export function planRound(seed: number, number: number, kinds: readonly FaultKind[]): Round {
   const cycle = Math.floor((number - 1) / kinds.length);
   const deck = new Draw(seed, `cycle ${cycle}`).shuffled(kinds);

@@ -35,19 +35,19 @@ function report(rounds: readonly RoundReport[], wrong: readonly string[] = []): 
 const FOUR = [1, 2, 3, 4].map((number) => round(number));
 
 describe('a report', () => {
-  it('takes each round’s worst client, apart for the zone that was hit', () => {
+  it('takes each round’s worst client, separately for the zone that was hit', () => {
     const [kill] = summarize(FOUR);
     expect(kill!.others).toEqual({ p50: 102, p99: 104, max: 104 });
     expect(kill!.own).toEqual({ p50: 300, p99: 300, max: 300 });
   });
 
-  it('leaves out of the figures what did not bite, and says how often', () => {
+  it('leaves out faults that hit no leader, and counts them', () => {
     const idle = round(5, { bitten: false, zones: [zone('hz2', false, 9_000)] });
     const [kill] = summarize([...FOUR, idle]);
     expect([kill!.rounds, kill!.bitten, kill!.others!.max]).toEqual([5, 4, 104]);
   });
 
-  it('holds only if nothing is wrong, in a round or at the end', () => {
+  it('passes only if nothing is wrong, in a round or at the end', () => {
     expect(isOk(report(FOUR))).toBe(true);
     expect(isOk(report([...FOUR, round(5, { wrong: ['1 was acknowledged and is lost'] })]))).toBe(
       false,
@@ -56,13 +56,13 @@ describe('a report', () => {
     expect(isOk(report([]))).toBe(false);
   });
 
-  it('does not hold if too few faults bit: then nothing was shown', () => {
+  it('fails if too few faults hit a leader', () => {
     const idle = [5, 6, 7].map((number) => round(number, { bitten: false }));
     expect(isOk(report([...FOUR, ...idle]))).toBe(false);
     expect(reportText(report([...FOUR, ...idle]), 'again')).toContain('TOO FEW');
   });
 
-  it('shows figures, faults and the way to repeat it, as text and as a page of its own', () => {
+  it('shows results, faults and the command to repeat it, as text and as a self-contained page', () => {
     const lost = report(FOUR, ['7 was acknowledged and is lost']);
     const page = pageOf(lost, 'bench failover --seed 1');
     for (const text of [page, reportText(lost, 'bench failover --seed 1')]) {
@@ -87,7 +87,7 @@ describe('the page', () => {
     expect(page).toContain('<b>pass</b>');
   });
 
-  it.each([[[]], [[round(1, { bitten: false })]]])('says why it fails if no fault bit', (idle) => {
+  it.each([[[]], [[round(1, { bitten: false })]]])('says why it fails if no fault hit a leader', (idle) => {
     const page = pageOf(report(idle), 'again');
     expect(page).toContain('<b>fail</b>: too few faults hit a leader');
     expect(page).not.toMatch(/NaN|Infinity|undefined|null/);

@@ -1,38 +1,38 @@
 import { quantile } from '../../sim/report/quantile.ts';
 import { FAULT_KINDS, type FaultKind, type Round } from './plan.ts';
 
-/** What one round did and what its clients saw. */
+/** The fault of one failover round, and what the clients saw. */
 export interface RoundReport extends Round {
-  /** The fault in words, with the servers that it met. */
+  /** Description of the fault, naming the zones that it hit. */
   readonly text: string;
-  /** True if the fault happened and its victim led something. */
+  /** Whether the fault took effect and hit at least one unit's leader. */
   readonly bitten: boolean;
-  /** How many units had their leader hit. */
+  /** Number of units whose leader was hit. */
   readonly affected: number;
-  /** How many of the affected units have a leader of a later term afterwards. */
+  /** Number of affected units whose Raft term was higher after the round. */
   readonly elections: number;
   readonly acknowledged: number;
-  /** How many transfers a client gave up. */
+  /** Number of transfers on which a client gave up. */
   readonly failed: number;
   readonly zones: readonly ClientView[];
-  /** The time from the last answer until all replicas stood at the same entry. */
+  /** Time that all replicas needed after the round's load to reach the same log entry. */
   readonly levelMs: number;
-  /** Names what is wrong; a good round has nothing here. */
+  /** Problems that the round's checks found. Empty if all passed. */
   readonly wrong: readonly string[];
 }
 
-/** What the client of a zone saw of the units that were hit. */
+/** What one zone's client saw, during a failover round, of the units that were hit. */
 export interface ClientView {
   readonly zone: string;
-  /** True if the client's own server was a victim. */
+  /** Whether the server in the client's own zone was a victim. */
   readonly lost: boolean;
-  /** The longest time from one answer to the next. */
+  /** Longest time without a response from one of the affected units. */
   readonly gapMs: number;
-  /** The longest time from when a transfer was due to its answer. */
+  /** Highest latency of a transfer, from its scheduled send time. */
   readonly slowestMs: number;
 }
 
-/** The `--json` line holds this and the summary. */
+/** Result of `bench failover`. `--json` prints it together with a summary by kind of fault. */
 export interface FailoverReport {
   readonly seed: number;
   readonly units: number;
@@ -40,10 +40,16 @@ export interface FailoverReport {
   readonly seconds: number;
   readonly acknowledged: number;
   readonly refused: number;
-  /** Clients gave up so many transfers whose fate came out when the same id was asked for again. */
+  /**
+   * Number of transfers on which a client gave up, and whose outcome was then determined by asking
+   * again with the same id.
+   */
   readonly unknownResolved: number;
   readonly rounds: readonly RoundReport[];
-  /** Names what was lost, falsified or unequal at the end; a good run has nothing here. */
+  /**
+   * Problems that the final checks found, such as lost transfers or replicas that differ. Empty if
+   * all passed.
+   */
   readonly wrong: readonly string[];
 }
 
@@ -53,19 +59,25 @@ export interface Spread {
   readonly max: number;
 }
 
-/** What the clients saw of one kind of fault, over the rounds that bit. */
+/** What the clients saw of one kind of fault, over the rounds in which it hit a leader. */
 export interface KindSummary {
   readonly kind: FaultKind;
   readonly rounds: number;
   readonly bitten: number;
-  /** The gaps of the worst client in each round, among those whose own zone stood. */
+  /**
+   * Percentiles, over the rounds, of the longest time without a response among the clients whose
+   * own zone was not hit. Null if there were none.
+   */
   readonly others: Spread | null;
   readonly own: Spread | null;
   readonly slowest: Spread | null;
   readonly failed: number;
 }
 
-/** This many rounds in a hundred must have bitten, or nothing was shown. */
+/**
+ * Percentage of rounds in which the fault must hit a leader, or the run proves too little and
+ * fails.
+ */
 const BITTEN_PERCENT_MIN = 60;
 
 export function summarize(rounds: readonly RoundReport[]): KindSummary[] {
@@ -92,7 +104,8 @@ export function summarize(rounds: readonly RoundReport[]): KindSummary[] {
 }
 
 /**
- * Gives the gap of the worst client in each round, among those whose own server was lost or not.
+ * Returns each round's longest gap between responses, among the clients whose own zone was hit
+ * (`lost`) or was not. Skips rounds without such a client.
  */
 export function gapsOf(rounds: readonly RoundReport[], lost: boolean): number[] {
   return rounds.flatMap(({ zones }) => {
@@ -106,7 +119,7 @@ export function enoughBitten(rounds: readonly RoundReport[]): boolean {
   return bitten * 100 >= rounds.length * BITTEN_PERCENT_MIN;
 }
 
-/** True if everything holds that was checked. */
+/** Whether all checks passed, and enough faults hit a leader. */
 export function isOk(report: FailoverReport): boolean {
   return (
     report.rounds.length > 0 &&
@@ -116,7 +129,7 @@ export function isOk(report: FailoverReport): boolean {
   );
 }
 
-/** Null if there are no values. */
+/** Returns the median, p99 and maximum of `values`, or null if there are none. */
 export function spread(values: readonly number[]): Spread | null {
   if (values.length === 0) return null;
   const ascending = values.toSorted((a, b) => a - b);

@@ -25,24 +25,36 @@ export interface FailoverOptions extends EngineOptions {
   readonly units: number;
   readonly rounds: number;
   readonly seed: number;
-  /** The first round's number: a round alone is the same as among all others. */
+  /**
+   * Number of the first round. A round depends only on the seed and its number, so it can be
+   * repeated alone.
+   */
   readonly from: number;
   readonly kinds: readonly FaultKind[];
-  /** Transfers a second of each zone's client. */
+  /** Transfers per second that each zone's client sends. */
   readonly perSecond: number;
   readonly onRound: (round: RoundReport) => void;
   readonly progress: (text: string) => void;
 }
 
-/** The load goes on for so long after a fault is healed, for coming back must not hurt either. */
+/**
+ * How long the load continues after a fault is healed, because recovery must not disturb clients
+ * either.
+ */
 const AFTER_MS = 500;
-/** Clients give up soon, so that some outcomes stay unknown and must be fetched later. */
+/**
+ * Time after which clients give up on a transfer. It is short, so that some outcomes stay unknown
+ * and have to be resolved later.
+ */
 const PATIENCE_MS = 2_500;
 const FLOWING_MS_MAX = 30_000;
 const WELL_MS_MAX = 6_000;
 const POLL_MS = 10;
 
-/** Does rounds of faults to real processes under load, and checks each round before the next. */
+/**
+ * Injects rounds of faults into real server processes under load, measures the interruptions, and
+ * checks the ledger after each round.
+ */
 export function benchFailover(options: FailoverOptions): Promise<FailoverReport> {
   const { seed, units } = options;
   const load = { accounts: units * ACCOUNTS_PER_UNIT, patienceMs: PATIENCE_MS };
@@ -81,7 +93,7 @@ class Rounds {
       const round = await this.#round(planRound(seed, number, kinds));
       rounds.push(round);
       this.#options.onRound(round);
-      // What is lost stays lost, so that the rounds after it would only blur which one did it.
+      // Stop at the first failure: later rounds would only obscure which one caused it.
       if (round.wrong.length > 0) break;
     }
     progress('comparing everything that was acknowledged, and the books of all zones');
@@ -130,7 +142,7 @@ class Rounds {
     const levelMs = Math.round(await views.untilLevel());
     const elections = electionsBetween(before, views.all, affected);
     const wrong = [...this.#takeFindings(), ...errors, ...(await this.#check(firstRow))];
-    // `strike` has waited for a drain to take effect.
+    // A step without a duration is a drain, and `strike` has waited for it to take effect.
     const happened = seen.every((all, i) => blows[i]!.forMs === null || all.some(({ bit }) => bit));
     return {
       text,
@@ -146,12 +158,13 @@ class Rounds {
     };
   }
 
-  /** Comes back when the round's fault is due, at a moment at which every unit has a leader. */
+  /** Starts the round's load, and returns when the fault is due and every unit has a leader. */
   async #startLoad({ number, leadMs }: Round): Promise<void> {
     const { seed, units, perSecond } = this.#options;
     const { cluster, load, views } = this.#engine;
     const firstRow = load.requests.count;
-    // A client stays at the server that it has turned to, and each is to start at its own.
+    // A client sticks to the server that it failed over to, so use new ones that start at their own
+    // zones.
     load.replaceClients();
     const draw = new Draw(seed, `load ${number}`);
     load.start(this.#transfers.traffic(this.#engine.nowMs(), perSecond, draw));
@@ -162,8 +175,8 @@ class Rounds {
         return new Set(answered.flatMap((one) => one.units)).size === units;
       });
     });
-    // A server is unhealthy for 3 s after a pause, and a fault meanwhile would be a double one. On a
-    // machine that stalls it may stay so.
+    // A server is unhealthy for 3 s after a pause, and a fault in that time would be a double
+    // fault. On an overloaded machine it may stay unhealthy, so the wait is bounded.
     const untilMs = this.#engine.nowMs() + WELL_MS_MAX;
     const isUnwell = async () => (await views.look()).some(({ ailment }) => ailment !== '');
     while ((await isUnwell()) && this.#engine.nowMs() < untilMs) await sleep(POLL_MS);
@@ -175,7 +188,10 @@ class Rounds {
     });
   }
 
-  /** Comes back when all is healed and all servers are ready. */
+  /**
+   * Injects the round's faults step by step, and returns when they are healed and all servers are
+   * ready.
+   */
   async #strike(blows: readonly Blow[]): Promise<FaultSeen[][]> {
     const seen: FaultSeen[][] = [];
     for (const { faults, forMs, thenMs = 0 } of blows) {
@@ -188,7 +204,10 @@ class Rounds {
     return seen;
   }
 
-  /** Checks the answers from this row on against the rules, and against what every zone shows. */
+  /**
+   * Checks the responses from request number `firstRow` on against their expected outcomes, and
+   * against what every zone returns. Returns the problems.
+   */
   async #check(firstRow: number): Promise<string[]> {
     const { load } = this.#engine;
     const { debit } = load.requests;
@@ -221,7 +240,7 @@ class Rounds {
   }
 }
 
-/** Counts the units that have a later term than before. */
+/** Counts those of `units` whose Raft term has increased. */
 function electionsBetween(
   before: readonly Topology[],
   after: readonly Topology[],

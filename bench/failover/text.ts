@@ -14,7 +14,7 @@ import {
 
 const BAR = 40;
 
-/** Tells of a round in one line as it ends. */
+/** Returns the progress line that is printed when a failover round ends. */
 export function roundLine(round: RoundReport): string {
   const gaps = round.zones.map(({ zone, gapMs, lost }) => `${zone}${lost ? '*' : ''} ${gapMs}`);
   const bite = round.bitten

@@ -3,7 +3,7 @@ import { Accounts } from '../../sim/load/accounts.ts';
 import { Draw } from './draw.ts';
 import { ACCOUNTS_PER_UNIT, Transfers } from './transfers.ts';
 
-it.each([1, 4, 37])('asks %i units in turn from every zone, at even intervals', (units) => {
+it.each([1, 4, 37])('cycles through %i units from every zone, at even intervals', (units) => {
   const accounts = new Accounts(units * ACCOUNTS_PER_UNIT, units);
   const transfers = new Transfers(accounts);
   const { arrivals, mix } = transfers.traffic(500, 100, new Draw(1, 'load'));

@@ -6,18 +6,24 @@ import { type NewRequest, RequestKind } from '../../sim/load/requests.ts';
 import { ZONES } from '../../sim/world/topologies.ts';
 import type { Draw } from './draw.ts';
 
-/** One account in 32 may not owe, so that nearly every unit has one among this many. */
+/**
+ * Accounts per unit. One account in 32 may not be overdrawn, so with 128 nearly every unit has such
+ * an account.
+ */
 export const ACCOUNTS_PER_UNIT = 128;
 const RICH_PER_UNIT = 8;
 const AMOUNT_MAX = 1_000;
 const CROSSING_SHARE = 0.1;
 const REFUSED_SHARE = 0.1;
 
-/** Draws transfers whose outcome is known in advance. */
+/**
+ * Generates random transfers for `bench failover` whose outcome, booked or refused, is known in
+ * advance.
+ */
 export class Transfers {
-  /** The accounts without a limit that are used, for each unit from the first. */
+  /** The accounts without a limit that the load uses, by unit. Index 0 is unit 1. */
   readonly #rich: readonly (readonly number[])[];
-  /** An account of each unit that has nothing and may not owe. */
+  /** For each unit, an empty account that may not be overdrawn. Undefined if the unit has none. */
   readonly #poor: readonly (number | undefined)[];
 
   constructor(accounts: Accounts) {
@@ -33,14 +39,17 @@ export class Transfers {
     return used.flatMap((account) => (account === undefined ? [] : [BigInt(account + 1)]));
   }
 
-  /** True if the ledger must refuse what debits this account. It must book all else. */
+  /**
+   * Whether the ledger must refuse a transfer that debits this account. It must book all other
+   * transfers.
+   */
   mustFail(debit: number): boolean {
     return this.#poor.includes(debit);
   }
 
   /**
-   * Every zone's client asks unit after unit at even intervals. Random arrivals would have gaps of
-   * their own, which would hide those of a fault.
+   * Returns traffic in which each zone's client cycles through the units at even intervals. Random
+   * arrivals would have gaps of their own, which would hide those caused by a fault.
    */
   traffic(fromMs: number, perSecond: number, draw: Draw): Traffic {
     let number = -1;

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
 
-/** The feed prints this at its end. */
+/** The summary that `evenkeel feed --json` prints when it exits. */
 interface FeedEnd {
   readonly events: number;
   readonly seconds: number;
@@ -17,10 +17,13 @@ export interface Scraped {
 }
 
 const START_MS_MAX = 60_000;
-/** The feed would try for ever, and says so with these words. */
+/**
+ * Matches the feed's message that its target has failed. The feed would retry for ever, so the
+ * benchmark stops it.
+ */
 const TARGET_FAILED = /the target has failed.*/;
 
-/** Runs `evenkeel feed` as a process of its own, so that its CPU time is its own too. */
+/** Runs `evenkeel feed` as a child process, so that its CPU time can be measured separately. */
 export class FeedCommand {
   readonly #words: readonly string[];
   readonly #signal: AbortSignal | undefined;
@@ -34,7 +37,10 @@ export class FeedCommand {
     return this.#start(['--until', 'now']).ended;
   }
 
-  /** Lets the feed run for as long as the work, which can read its metrics. */
+  /**
+   * Keeps the feed running while `work` runs. `work` gets a function that scrapes the feed's
+   * metrics.
+   */
   async following<T>(work: (scrape: () => Promise<Scraped>) => Promise<T>): Promise<T> {
     const address = `127.0.0.1:${(await freePorts(1))[0]}`;
     const { child, ended } = this.#start(['--metrics-listen', address]);
@@ -53,7 +59,8 @@ export class FeedCommand {
     const [file, ...args] = this.#words;
     const { promise: ended, resolve, reject } = Promise.withResolvers<FeedEnd>();
     const options = { signal: this.#signal };
-    // The error of `execFile` would show the command line, which may hold a password.
+    // Don't pass on the error of `execFile`: it shows the command line, which may contain a
+    // password.
     const child = execFile(file!, [...args, ...flags, '--json'], options, (error, out, said) => {
       if (error === null) resolve(JSON.parse(out));
       else reject(new RangeError(`the feed has failed: ${said.trim().split('\n').at(-1)}`));

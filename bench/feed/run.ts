@@ -12,15 +12,18 @@ import { serversCpuSeconds } from '../usage.ts';
 import { FeedCommand, type Scraped } from './command.ts';
 
 export interface FeedBenchOptions extends OnClusterOptions {
-  /** The target and its flags, as `evenkeel feed` takes them. */
+  /** The feed's target and its flags, as arguments of `evenkeel feed`. */
   readonly target: readonly string[];
   readonly accounts: number;
-  /** In each round the ledger books alone for `seconds`, and as long beside a stalled feed. */
+  /**
+   * Number of rounds. Each measures throughput for `seconds` without a feed, and for as long with a
+   * stalled one.
+   */
   readonly rounds: number;
   readonly seconds: number;
-  /** The feed first follows a ledger that books so many transfers a second. */
+  /** Transfers per second in the first of the two phases in which the feed follows a live load. */
   readonly rate: number;
-  /** This command runs `evenkeel`. */
+  /** Program and leading arguments that run the `evenkeel` command. */
   readonly evenkeel: readonly string[];
 }
 
@@ -36,13 +39,13 @@ interface Following {
   readonly lag_seconds_at_end: number;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench feed`, as `--json` prints it. */
 export interface FeedBenchReport {
-  /** The target keeps the bench's events under this name. */
+  /** The feed name under which the target stores the benchmark's events. */
   readonly feed_name: string;
   readonly alone: readonly Round[];
   readonly beside_stalled_target: readonly Round[];
-  /** The feed hands on all that the rounds have booked, while the ledger rests. */
+  /** Speed and cost of delivering the backlog of all earlier rounds while the ledger is idle. */
   readonly catching_up: {
     readonly events: number;
     readonly events_per_second: number;
@@ -50,19 +53,28 @@ export interface FeedBenchReport {
     readonly servers_cpu_seconds_per_million: number;
     readonly feed_resident_mib_max: number;
   };
-  /** The feed follows a ledger that books at the given rate, and then as fast as it can. */
+  /**
+   * How well the feed keeps up with a live load: at the requested rate, and at the ledger's
+   * maximum.
+   */
   readonly following: { readonly at_rate: Following; readonly at_full_speed: Following };
 }
 
 const BATCH = 1_000;
-/** Each unit needs more events than a stream's buffers hold, or a stalled feed would read on. */
+/**
+ * Backlog of transfers per unit. It must exceed what a stream's buffers hold, or a feed with a
+ * stalled target would keep reading.
+ */
 const UNIT_TRANSFERS_MIN = 40_000;
-/** A feed that has received less than so many bytes in this time has stalled. */
+/** A feed counts as stalled once it receives no more than this number of bytes in STALLED_MS. */
 const STALLED_BYTES = 64 << 10;
 const STALLED_MS = 3_000;
 const SAMPLE_MS = 250;
 
-/** Measures what a feed into a real target achieves and costs, and what a stalled one costs. */
+/**
+ * Measures a feed's throughput, lag and CPU cost with a real target, and how much a stalled feed
+ * slows the ledger.
+ */
 export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
   const { progress, accounts, seconds } = options;
   return onCluster(options, { zones: 3 }, async (cluster, clients) => {
@@ -83,7 +95,7 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
     };
     progress('warming up');
     await loadCount(load, UNIT_TRANSFERS_MIN * options.units);
-    // Books grow and get slower, so the two take turns at going first.
+    // Books get slower as they grow, so the two cases alternate in going first.
     const cases = { alone: rate, stalled: () => besideStalledFeed(cluster, rate) };
     const { alone, stalled } = await inTurns({ ...options, alternates: true }, cases);
     await cluster.seal(SETTLE_MS_MAX);
@@ -109,7 +121,7 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
   });
 }
 
-/** The feed's target takes no write until the work is done. */
+/** Runs `work` while a feed is attached whose target never completes a write. */
 async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T>): Promise<T> {
   const stall = Promise.withResolvers<void>();
   const target: Target = {
@@ -138,7 +150,10 @@ async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T
   }
 }
 
-/** A feed reads on until its buffers are full. Linux counts what this process receives. */
+/**
+ * Waits until the feed in this process has filled its buffers and stopped reading, judging by the
+ * bytes read in /proc/self/io.
+ */
 async function untilStalled(): Promise<void> {
   const received = () => Number(/rchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8'))![1]);
   let before: number;
@@ -164,7 +179,10 @@ async function catchUp(cluster: LocalCluster, command: FeedCommand) {
   };
 }
 
-/** `load` loads the ledger, and gives the transfers a second that it has reached. */
+/**
+ * Samples the feed's lag while `load` runs. `load` returns the transfers per second that it
+ * reached.
+ */
 async function follow(
   scrape: () => Promise<Scraped>,
   load: () => Promise<number>,

@@ -11,19 +11,25 @@ import { createChains, LOANS_A_REQUEST } from '../day/fill.ts';
 
 export type Kind = 'lines' | 'instalments';
 
-/** Loans fall due on this many dates of a month. */
+/** Number of days of the month on which loans fall due: the 1st to the 28th. */
 export const DATES = 28;
 const TERMS = [12, 24, 36, 60, 120, 240, 360];
 const MARGINS = 61;
 const MARGIN_STEP = 500;
 const PRINCIPAL_MIN = 10_000_000n;
-/** One in so many borrowers spends the loan at once, and then pays in far too little. */
+/**
+ * One borrower in 20 spends the loan at once and then pays in far too little, and so falls into
+ * arrears.
+ */
 const LATE_EVERY = 20;
 const PART_PAYMENT = 10_000n;
-/** The bank gives this code of transfers no meaning. */
+/** Transfer code of the borrowers' payments. It has no meaning to the bank library. */
 const PAYMENT_CODE = 100;
 
-/** Gives the loans of a due date, counted from 0. All are paid out on the first month's last such date. */
+/**
+ * Returns the `perDate` loans that fall due on one day of the month; `date` 0 is the 1st. All loans
+ * are paid out on the 28th of the first month.
+ */
 export function loansOfDate(
   institution: Institution,
   kind: Kind,
@@ -46,7 +52,10 @@ export function lateAmong(loans: readonly Loan[]): Loan[] {
   return loans.filter(({ party }) => Math.floor(Number(party - 1n) / DATES) % LATE_EVERY === 1);
 }
 
-/** Opens the loans and pays them out on their first day, as the bank does, but in large requests. */
+/**
+ * Opens the loans and pays them out, booking the same records as the bank library but in large
+ * batches. `report` gets the number of loans done so far.
+ */
 export async function lend(
   institution: Institution,
   loans: readonly Loan[],

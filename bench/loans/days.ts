@@ -16,29 +16,41 @@ import { inTurns } from '../runner/turns.ts';
 import { DATES, type Kind, lateAmong, lend, loansOfDate, payInPart } from './book.ts';
 import { type Cpu, charterFor, closeThrough, cpuOf, cpuOfOne, type Stage } from './stage.ts';
 
-/** A day of each lender has taken this much CPU on average, with its close. */
+/**
+ * Average CPU time of one business day, including its close, for each lender: with credit lines,
+ * with instalment loans, and without loans.
+ */
 export interface DayCpu extends Record<Kind | 'empty', Cpu> {
   readonly wrong: readonly string[];
 }
 
 interface Lender {
   readonly institution: Institution;
-  /** The loans by their due date, from the 1st on. */
+  /** The loans, grouped by the day of the month on which they are due. Index 0 is the 1st. */
   readonly loans: readonly (readonly Loan[])[];
-  /** These of them are instalment loans that fall into arrears. */
+  /**
+   * The instalment loans that fall into arrears, grouped by the day of the month on which they are
+   * due.
+   */
   readonly late: readonly (readonly Loan[])[];
-  /** Each line names a day whose work was not that of the plan. */
+  /** One message for each day whose end-of-day work booked an unexpected number of charges. */
   readonly wrong: string[];
 }
 
 const ROUNDS = 2;
 const DAYS_A_ROUND = 3;
-/** So many dates of a month are worked. Loans of the other dates are only read on these days. */
+/**
+ * Number of days per month whose end-of-day work is run. Loans that are due on later dates are only
+ * read on those days.
+ */
 const WORKED = ROUNDS * DAYS_A_ROUND;
 const DAYS_LATE = 10;
 const DAYS_MAX = 92;
 
-/** Measures the days of the second instalments. A lender without loans tells what a day costs anyway. */
+/**
+ * Measures the CPU time of the end-of-day work in the month of the second instalments. A lender
+ * without loans gives the fixed cost of a day.
+ */
 export async function measureDays(stage: Stage, perDate: number): Promise<DayCpu> {
   const { cluster, progress, onWait, signal } = stage;
   progress('opening loans');
@@ -63,7 +75,7 @@ export async function measureDays(stage: Stage, perDate: number): Promise<DayCpu
     for (const lender of all) await work(lender, perDateOf(lender));
   }
   await skipTo(all, firstOf(2) - 1);
-  // Loans in arrears cost something on every day, so those of all dates must have fallen due.
+  // Loans in arrears cost CPU time every day, so also collect those whose due dates were skipped.
   for (const some of Map.groupBy(
     instalments.late.slice(WORKED).flat(),
     ({ unit }) => unit,
@@ -82,7 +94,7 @@ export async function measureDays(stage: Stage, perDate: number): Promise<DayCpu
           await closeThrough([lender.institution], firstOf(2) + date - 1);
           await work(lender, perDateOf(lender) + paying.length);
         }
-        // Servers write their books and audit logs after they have answered.
+        // Include the writes to books and audit logs, which servers do after they have answered.
         await cluster.seal(SETTLE_MS_MAX);
       });
   };
@@ -120,14 +132,17 @@ function perDateOf({ loans }: Lender): number {
   return loans[0]!.length;
 }
 
-/** Closes the days before this one, and leaves their work out. */
+/** Closes all days before `day`, and records their end-of-day work as done without running it. */
 async function skipTo(lenders: readonly Lender[], day: Day): Promise<void> {
   await closeThrough(institutionsOf(lenders), day - 1);
   for (const { controlRecords } of institutionsOf(lenders))
     await controlRecords.enter(day - 1, 'the work', [workedEntry(day - 1)]);
 }
 
-/** Works the closed day at full speed. */
+/**
+ * Runs the outstanding end-of-day work without a rate limit, and records a problem for each day
+ * that does not have `expected` charges.
+ */
 async function work({ institution, wrong }: Lender, expected: number): Promise<void> {
   for await (const { day, charges } of workDays(institution))
     if (charges !== expected)

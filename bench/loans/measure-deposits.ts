@@ -21,8 +21,9 @@ import { inTurns } from '../runner/turns.ts';
 import { DATES } from './book.ts';
 import { type Cpu, charterFor, closeThrough, cpuOf, cpuOfOne, type Stage } from './stage.ts';
 
-// CPU time of runner and servers for a day's work, on average over a month: for savings with tax, and
-// for as many credit lines. An institution with neither tells what a day costs anyway.
+// Measures the CPU time of runner and servers for the end-of-day work, averaged over a month: for
+// savings with tax, and for as many credit lines. An institution with neither gives the fixed cost
+// of a day.
 //   node bench/loans/measure-deposits.ts [CUSTOMERS]
 
 const CUSTOMERS = Number(process.argv[2] ?? 5_600);
@@ -57,7 +58,10 @@ console.log(
   `lines ${lines.toFixed(0)} ms, deposits ${deposits.toFixed(0)} ms, neither ${empty.toFixed(0)} ms: ${ratio} times`,
 );
 
-/** Opens an institution with its customers, and gives the function that works its next days. */
+/**
+ * Opens an institution and its customers. Returns a function that closes and works its next
+ * DAYS_A_ROUND days, and returns their CPU time.
+ */
 async function daysOf(
   stage: Stage,
   ledger: number,
@@ -89,13 +93,14 @@ async function daysOf(
         for await (const { refusals } of workDays(institution))
           if (refusals.count > 0) throw new Error(refusals.first);
       }
-      // Servers write their books and audit logs after they have answered.
+      // Include the writes to books and audit logs, which servers do after they have answered.
       await stage.cluster.seal(SETTLE_MS_MAX);
     });
 }
 
 async function lend(institution: Institution, party: bigint): Promise<unknown> {
-  // No line is charged twice within the measured days, and no deposit is posted twice.
+  // Within the measured days, no credit line is charged twice and no deposit is credited interest
+  // twice.
   const dueDate = 6 + (Number(party) % (DATES - 5));
   const asked = { party, product: LINE, margin: 0, dueDate, limit: AMOUNT };
   return draw((await openLoan(institution, asked)).loan, { id: id(), amount: AMOUNT });

@@ -13,8 +13,8 @@ import { onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
 import { inTurns } from '../runner/turns.ts';
 import { type Cpu, charterFor, cpuOf, cpuOfOne, type Stage } from './stage.ts';
 
-// CPU time of client and server to load one institution and read its loan book, beside one other
-// institution and beside 999. Each case has a server of its own, and they take turns:
+// Measures the CPU time of client and server to load one institution and read its loan book, beside
+// 1 other institution and beside 999. Each case has its own server, and the two alternate:
 //   node bench/loans/measure-institutions.ts
 
 const PLAN = { borrowers: 40, due: 1, rounds: 1 };
@@ -27,7 +27,7 @@ const cpu = await beside(1, (few) =>
     inTurns({ rounds: 1 + ROUNDS, alternates: true, progress: () => {} }, { few, many }),
   ),
 ).finally(() => rmSync(folder, { recursive: true }));
-// The first round only warms up.
+// The first round is only a warm-up.
 const [few, many] = [cpu.few, cpu.many].map((rounds) => {
   const { own, servers } = cpuOfOne(rounds.slice(1), ROUNDS * READS_A_ROUND);
   return own + servers;

@@ -15,13 +15,13 @@ import { inTurns } from '../runner/turns.ts';
 import { paidIn } from './book.ts';
 import { type Cpu, charterFor, closeThrough, cpuOf, cpuOfOne, type Stage } from './stage.ts';
 
-/** One reading has taken this much CPU in the loan's first month, and in its last. */
+/** CPU time to read a loan's status once, in the loan's first month and in its last. */
 export type Ages = Record<'first' | 'last', Cpu>;
 
 export interface ReadCpu {
-  /** The institution and the loan are loaded each time, as by a command. */
+  /** CPU time per read if the institution and the loan are loaded each time, as a command does. */
   readonly fresh: Ages;
-  /** They are kept, as by a service. */
+  /** CPU time per read if the institution and the loan stay loaded, as in a service. */
   readonly kept: Ages;
   readonly wrong: readonly string[];
 }
@@ -30,10 +30,14 @@ const PRINCIPAL = 100_000_000n;
 const ROUNDS = 4;
 const READS_A_ROUND = 25;
 const DAYS_INTO_MONTH = 14;
-/** Each year's rate is another than the last, by some of these steps. */
+/** Step by which the interest rate changes from year to year: 0.25 %, in millionths. */
 const RATE_STEP = 2_500;
 
-/** Each of the two loans has an institution of its own age, whose rates and days weigh on the reading. */
+/**
+ * Measures the CPU time of reading a new instalment loan, and one that is in the last of its
+ * `months`. Each has an institution of its own age, because past rates and closed days add to the
+ * cost.
+ */
 export async function measureReads(stage: Stage, months: number): Promise<ReadCpu> {
   const { client, cluster, progress, signal } = stage;
   progress(`collecting a loan for ${months} months`);
@@ -60,7 +64,7 @@ export async function measureReads(stage: Stage, months: number): Promise<ReadCp
       'last month, kept': reads(() => last),
     },
   );
-  // The first round only warms up.
+  // The first round is only a warm-up.
   const one = (name: keyof typeof cpu) => cpuOfOne(cpu[name].slice(1), ROUNDS * READS_A_ROUND);
   return {
     fresh: { first: one('first month, fresh'), last: one('last month, fresh') },
@@ -70,8 +74,9 @@ export async function measureReads(stage: Stage, months: number): Promise<ReadCp
 }
 
 /**
- * Gives a loan that has paid `paid` of its instalments. A year is closed at once, and then collected as
- * by a runner that is late. The daily totals are left out, since no reading of a loan has them.
+ * Creates a loan of `count` monthly instalments, of which `paid` are paid. Closes a year at a time
+ * and then collects its instalments, as a late runner would. Skips the daily interest totals,
+ * because reading a loan does not use them.
  */
 async function agedLoan(stage: Stage, ledger: number, count: number, paid: number): Promise<Loan> {
   const { client, onWait, signal } = stage;

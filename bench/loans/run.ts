@@ -7,7 +7,10 @@ import { measureReads } from './reads.ts';
 import type { Cpu } from './stage.ts';
 
 export interface LoansBenchOptions extends OnClusterOptions {
-  /** This is rounded up, so that each due date has as many. */
+  /**
+   * Number of loans per lender. It is rounded up to a multiple of 28, so that each due date has as
+   * many.
+   */
   readonly loans: number;
   readonly months: number;
 }
@@ -17,22 +20,28 @@ export interface CpuMs {
   readonly servers_ms: number;
 }
 
-/** The ratio is that of client and servers together. */
+/**
+ * The CPU times of two cases. `ratio` is `compared` divided by `base`, for client and servers
+ * together.
+ */
 export interface Comparison {
   readonly base: CpuMs;
   readonly compared: CpuMs;
   readonly ratio: number;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench loans`, as `--json` prints it. */
 export interface LoansBenchReport {
   readonly ok: boolean;
   readonly loans: number;
   readonly months: number;
-  /** Instalment loans against credit lines, both less `empty_day`. */
+  /**
+   * CPU time of a business day with instalment loans, compared with credit lines. `empty_day` is
+   * subtracted from both.
+   */
   readonly day: Comparison;
   readonly empty_day: CpuMs;
-  /** The last month against the first. */
+  /** CPU time to load and read a loan in its last month, compared with its first. */
   readonly fresh_read: Comparison;
   readonly kept_read: Comparison;
   readonly load_average: number;

@@ -6,13 +6,13 @@ import { charterOf } from '../day/plan.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
 import { serversCpuSeconds } from '../usage.ts';
 
-/** Both measurements run on this. */
+/** The cluster, client and progress callbacks on which the loan benchmarks run. */
 export interface Stage extends Pick<OnClusterOptions, 'progress' | 'onWait' | 'signal'> {
   readonly cluster: LocalCluster;
   readonly client: EvenkeelClient;
 }
 
-/** Milliseconds of CPU: of this process, which is the runner or reader, and of all servers. */
+/** CPU time in ms of this process (`own`), which runs the bank library, and of all servers. */
 export interface Cpu {
   readonly own: number;
   readonly servers: number;
@@ -25,13 +25,19 @@ export async function cpuOf({ cluster }: Stage, work: () => Promise<void>): Prom
   return { own: (user + system) / 1_000, servers: (serversCpuSeconds(cluster) - servers) * 1_000 };
 }
 
-/** Gives the CPU of one of the `count` things that these rounds have done together. */
+/**
+ * Returns the total CPU time of `rounds` divided by `count`, the number of operations that they did
+ * together.
+ */
 export function cpuOfOne(rounds: readonly Cpu[], count: number): Cpu {
   const share = (part: keyof Cpu) => rounds.reduce((sum, cpu) => sum + cpu[part], 0) / count;
   return { own: share('own'), servers: share('servers') };
 }
 
-/** The institution can rehearse so many days, and begins on the first of a month. */
+/**
+ * Returns the charter of an institution that starts on the 1st of a month, early enough to run
+ * through `days` business days before today.
+ */
 export function charterFor(name: string, ledger: number, days: number): Charter {
   const charter = charterOf(days, dateIn('UTC', Date.now()));
   return { ...charter, ledger: { ...charter.ledger, number: ledger, currency: name } };

@@ -3,7 +3,9 @@ import { dirname, join } from 'node:path';
 
 const PERIOD_US = 100_000;
 
-/** Linux has two kinds of control groups; a machine uses one of them for processors. */
+/**
+ * Folder and quota files of Linux cgroups v1 and v2. A machine uses one of the two for CPU limits.
+ */
 const KINDS = [
   {
     folder: '/sys/fs/cgroup/cpu',
@@ -13,8 +15,8 @@ const KINDS = [
 ];
 
 /**
- * Lets processes have so many cores together, such as 0.4. This needs the right to make control
- * groups, which root has.
+ * Limits a set of processes to a total of `cores`, such as 0.4, with a Linux cgroup. Needs the
+ * right to create cgroups, which root has.
  */
 export class CpuQuota {
   readonly #folder: string;
@@ -43,7 +45,7 @@ export class CpuQuota {
     );
   }
 
-  /** Lets the processes have all cores again. */
+  /** Lifts the limit and deletes the cgroup. */
   remove(): void {
     move(this.#pids, dirname(this.#folder));
     removeIfThere(this.#folder);
@@ -58,6 +60,6 @@ function removeIfThere(folder: string): void {
   try {
     rmdirSync(folder);
   } catch {
-    // The folder was never made.
+    // The folder was never created.
   }
 }

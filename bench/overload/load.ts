@@ -2,25 +2,32 @@ import { book, type Load } from '../runner/load.ts';
 import { afterSeconds, closedLoop, reasonOf } from '../runner/loops.ts';
 import { openLoop } from '../runner/open-loop.ts';
 
-/** Half of the clients send batches of this size, the others single transfers. */
+/** Transfers per batch. Half of the clients send batches, and the other half single transfers. */
 const BATCH = 1_000;
-/** Each client with single transfers has so many under way while the most is measured. */
+/**
+ * Requests in flight for each client that sends single transfers, while the peak rate is measured.
+ */
 const SINGLES_IN_FLIGHT = 170;
 const TICK_MS = 20;
 
-/** What large clients have asked and got. */
+/**
+ * Numbers of transfers that the heavy clients of `bench overload` have requested, sent and booked.
+ */
 export interface Count {
   asked: number;
   booked: number;
-  /** Counts transfers that went out at all. */
+  /** Number of transfers that the client library sent at least once. */
   sent: number;
-  /** Counts a transfer each time that it went out. */
+  /** Number of sends, counting a transfer again for each retry. */
   sentEachTime: number;
-  /** Counts failures by the code that the client told. */
+  /** Number of failed transfers by error code. */
   readonly failures: Record<string, number>;
 }
 
-/** Asks for transfers through large clients, one by one and in batches. */
+/**
+ * Generates the heavy load of `bench overload`: half of the clients send single transfers, and half
+ * send batches.
+ */
 export class LargeClients {
   readonly #singles: Load;
   readonly #batches: Load;
@@ -32,8 +39,8 @@ export class LargeClients {
   }
 
   /**
-   * Asks for as much as the servers take, for every answer is followed by the next request. Gives
-   * the transfers booked in a second.
+   * Saturates the servers with a closed loop for `seconds`, and returns the transfers booked per
+   * second.
    */
   async measurePeak(seconds: number): Promise<number> {
     this.count = newCount();
@@ -45,15 +52,16 @@ export class LargeClients {
   }
 
   /**
-   * Asks for so many transfers a second, whether or not earlier ones are answered. Comes back when
-   * the last is asked for. The requests differ in size, so the pace counts transfers.
+   * Offers `perSecond` transfers per second, whether or not earlier ones are answered. Returns once
+   * the last has been requested. Pacing is by transfers, because requests differ in size.
    */
   async offer(perSecond: number, seconds: number): Promise<void> {
     this.count = newCount();
     const count = Math.ceil(perSecond * seconds);
     let requests = 0;
     await openLoop(perSecond, { count, paceMs: TICK_MS }, (transfer) => {
-      // A batch is followed by as many single transfers. It leaves when its first one falls due.
+      // Each batch is followed by as many single transfers, and is sent when its first transfer is
+      // due.
       const place = transfer % (2 * BATCH);
       if (place > 0 && place < BATCH) return;
       if (place === 0) void this.#ask(2 * requests, BATCH);
@@ -62,7 +70,10 @@ export class LargeClients {
     });
   }
 
-  /** Returns the number of transfers that were booked. */
+  /**
+   * Sends one request of `size` transfers and updates `count`. Returns the number booked, which is
+   * 0 on failure.
+   */
   async #ask(client: number, size: number): Promise<number> {
     const { count } = this;
     let isSent = false;

@@ -20,14 +20,14 @@ import { type Count, LargeClients } from './load.ts';
 export interface OverloadOptions extends OnClusterOptions {
   readonly accounts: number;
   readonly clients: number;
-  /** This many times the highest rate is asked for. */
+  /** Offered load, as a multiple of the measured peak rate. */
   readonly times: number;
   readonly seconds: number;
-  /** All servers have so many cores together; null stands for those of the machine. */
+  /** CPU quota for all servers together, in cores. Null means no quota. */
   readonly cores: number | null;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench overload`, as `--json` prints it. */
 export interface OverloadReport {
   readonly clients: number;
   readonly cores: number | null;
@@ -35,32 +35,32 @@ export interface OverloadReport {
   readonly offered_per_second: number;
   readonly booked_per_second: number;
   readonly share_of_peak: number;
-  /** How often a transfer that was sent at all was sent, on average. */
+  /** Average number of sends, including retries, per transfer that was sent at least once. */
   readonly sent_times: number;
   /**
-   * Transfers that failed, by the code that the large clients told; those that still waited at the
-   * end do not count.
+   * The heavy clients' failed transfers by error code. Transfers that were still waiting at the end
+   * are not counted.
    */
   readonly failures: Readonly<Record<string, number>>;
-  /** What a client with ten transfers a second saw. */
+  /** Latency and failures of a light client that sends 10 transfers per second throughout. */
   readonly small_client: {
     readonly before_ms: Latency;
     readonly overload_ms: Latency;
     readonly failures: Readonly<Record<string, number>>;
   };
   /**
-   * The time from the end of the overload until the small client's transfers take as long as
-   * before.
+   * Time from the end of the overload until the light client's latency was back to normal. Null if
+   * it never was.
    */
   readonly normal_after_seconds: number | null;
   readonly leaders_moved: number;
-  /** The memory of the server that took the most. */
+  /** Peak resident memory of any one server. */
   readonly memory_mib: number;
 }
 
 /**
- * Large clients give up after this time, as if somebody waited for them. Longer waits would only
- * fill the memory of this process, whose processors the servers share.
+ * Retry window of the heavy clients, short as if a user were waiting. A longer one would only fill
+ * the memory of this process, which shares its CPUs with the servers.
  */
 const PATIENCE_MS = 5_000;
 const WARM_UP_SECONDS = 8;
@@ -70,7 +70,10 @@ const AFTER_SECONDS = 20;
 const SMALL_PER_SECOND = 10;
 const MEMORY_LOOK_MS = 500;
 
-/** Measures what servers do that are asked for more than they can do. */
+/**
+ * Measures throughput, fairness and recovery when servers are offered more load than they can
+ * handle.
+ */
 export function benchOverload(options: OverloadOptions): Promise<OverloadReport> {
   return onCluster(options, { zones: 3 }, async (cluster, clients) => {
     const pids = cluster.servers.map(({ pid }) => pid!);
@@ -95,7 +98,10 @@ export function benchOverload(options: OverloadOptions): Promise<OverloadReport>
   });
 }
 
-/** What the large clients saw, and when. */
+/**
+ * The heavy clients' results: peak rate, counts during the overload, and the time spans of light
+ * load (`calm`) and overload (`surge`).
+ */
 interface Seen {
   readonly peak: number;
   readonly calm: Span;
@@ -155,8 +161,9 @@ function reportOf(
 }
 
 /**
- * Finds how long after the overload no more than one request in a hundred fails or takes over twice
- * as long as nearly all did before. Null if more did to the end.
+ * Returns the seconds from `endMs` until latency is back to normal, or null if it never is. A
+ * request is abnormal if it fails, or takes longer than both 100 ms and twice `usualMs`. Normal
+ * means that the abnormal requests still to come are at most 1 % of all since `endMs`, or just one.
  */
 function normalAfter(small: Timings, endMs: number, usualMs: number): number | null {
   const { dueMs, tookMs, failures } = small;
@@ -169,7 +176,7 @@ function normalAfter(small: Timings, endMs: number, usualMs: number): number | n
   return nextMs === undefined ? null : round((nextMs - endMs) / 1_000);
 }
 
-/** Sums the terms of all units, which grow by each change of a leader. */
+/** Returns the sum of all units' Raft terms, which grows with each change of leader. */
 async function terms(client: EvenkeelClient): Promise<number> {
   const { units } = await client.topology();
   return units.reduce((sum, { term }) => sum + term, 0);

@@ -14,7 +14,10 @@ const LEFT = 160;
 const RIGHT = 110;
 const ROW_HEIGHT = 24;
 
-/** A bar is solid up to `part`, and pale from there to `whole`. */
+/**
+ * One bar of a chart: solid up to `part`, and pale from there to `whole`. `isOwn` marks Evenkeel's
+ * bar.
+ */
 export interface Bar {
   readonly name: string;
   readonly isOwn: boolean;
@@ -23,12 +26,15 @@ export interface Bar {
   readonly range?: { readonly min: number; readonly max: number };
 }
 
-/** Draws bars on one linear scale from zero, each with its two figures. */
+/**
+ * Returns an HTML figure with horizontal bars on one linear scale from 0, each labelled with its
+ * `part` and `whole`.
+ */
 export function barChart(caption: string, bars: readonly Bar[]): string {
   if (bars.length === 0) return '';
   const endOf = ({ whole, range }: Bar) => range?.max ?? whole;
   const at = linear(0, Math.max(...bars.map(endOf)) || 1, LEFT, WIDTH - RIGHT);
-  // The smallest bar can still be seen.
+  // A nonzero bar is at least 1 pixel wide.
   const x = (value: number) => (value > 0 ? Math.max(LEFT + 1, at(value)) : LEFT);
   const rows = bars.map((bar, i) => {
     const { name, part, whole, range } = bar;

@@ -33,7 +33,7 @@ it.each([
   ['UPDATE accounts SET credits = credits + 2 * id - 3 WHERE id < 3', /account 1 has debits/],
   ['DELETE FROM accounts WHERE id = 2', /account 2 is missing/],
   ['DELETE FROM transfers WHERE number <= 4', /transfers, but must have/],
-])('passes right books, and fails after %s', async (sql, finding) => {
+])('passes correct books, and fails after %s', async (sql, finding) => {
   const { session, payments, tamper } = await emptyBooks();
   await openBooks(session, payments);
   await session.bookBatch(payments.between, 50, 0);

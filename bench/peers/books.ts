@@ -4,7 +4,7 @@ import { BATCH, type Payments, type Sums } from './workload.ts';
 
 const IN_FLIGHT = 4;
 
-/** Opens the accounts, pays their deposits, and proves that their limits are in force. */
+/** Creates the accounts, funds the customers, and checks that the system refuses an overdraft. */
 export async function openBooks(
   session: Omit<Session, 'settle'>,
   payments: Payments,
@@ -21,8 +21,9 @@ export async function openBooks(
 }
 
 /**
- * Throws unless the system has accepted all that was drawn for it, and has the right sums in the
- * treasuries, the hot account and a sample of the others, and the right statement for one of them.
+ * Spot-checks a system's ledger, and throws on any difference. It must have accepted every
+ * generated transfer, have the expected sums in the funding accounts, the hot account and a random
+ * sample of customers, and the expected statement length for one customer.
  */
 export async function checkSample(
   session: Session,
@@ -43,7 +44,7 @@ export async function checkSample(
   }
 }
 
-/** Throws unless every customer has the right sums. */
+/** Throws unless every customer's account has the expected debit and credit sums. */
 export function checkAll(session: Session, payments: Payments): Promise<void> {
   return inBatches(payments, (customers) => checkCustomers(session, payments, customers));
 }
@@ -70,7 +71,10 @@ async function checkSums(session: Session, expected: readonly Sums[]): Promise<v
   }
 }
 
-/** Gives `work` the numbers of all customers, a batch at a time. */
+/**
+ * Calls `work` with the indexes of all customers, one batch at a time and up to 4 batches
+ * concurrently.
+ */
 async function inBatches(
   { customers }: Payments,
   work: (customers: readonly number[], caller: number) => Promise<void>,

@@ -11,19 +11,25 @@ import type { Session, Site, System } from './systems/system.ts';
 import type { Payments, Workload } from './workload.ts';
 
 /**
- * Before the first turn each workload and each open loop runs this long, or as long as a run if that
- * is shorter. A server of Evenkeel takes some CPU seconds to compile the code for each.
+ * Warm-up for each workload and each open-loop rate before the first round, capped at the length of
+ * a run. An Evenkeel server needs a few CPU seconds to compile each code path.
  */
 const WARM_UP_SECONDS = 5;
-/** Each turn starts with this much load that isn't measured. */
+/** Unmeasured load at the start of each round, after the system has been resumed. */
 const WAKE_UP_SECONDS = 0.3;
-/** An open loop lasts this share of a run, up to a limit. An idle system is watched for as long. */
+/** Length of each open-loop measurement, and of the idle measurement, as a fraction of a run. */
 const OPEN_LOOP_SHARE = 1 / 3;
 const OPEN_LOOP_SECONDS_MAX = 10;
-/** One caller in this many reads the clock, which would otherwise be a cost of every transfer. */
+/**
+ * Only 1 in 7 callers of single transfers measures latency, because reading the clock would add to
+ * the cost of every transfer.
+ */
 const TIMED_CALLERS = 7;
 
-/** Drives one system through its turns, and keeps it paused between them. */
+/**
+ * Runs one of the compared systems through the benchmark's rounds and collects its results. Its
+ * processes are paused (SIGSTOP) between rounds.
+ */
 export class Contender {
   readonly system: System;
   readonly #payments: Payments;
@@ -67,7 +73,7 @@ export class Contender {
     const [first] = this.#workloads;
     if (first === undefined) return;
     await this.#awake(async (session) => {
-      // The first answer may wait for an election, which would use up the time to wake up.
+      // The first response may wait for an election, which would use up the wake-up load.
       await session.sums(this.#payments.treasuryIds);
       await this.#closedLoop(session, first, WAKE_UP_SECONDS);
       await session.settle();
@@ -130,7 +136,7 @@ export class Contender {
     } finally {
       await this.#disconnect();
     }
-    // Servers that are being ended must not be paused again.
+    // Don't pause servers that are being shut down.
     this.#signal.throwIfAborted();
     signalAll(this.system.pids, 'SIGSTOP');
   }
@@ -162,7 +168,10 @@ export class Contender {
     return { ...usageOf(this.system.pids), threads, atMs: performance.now() };
   }
 
-  /** The timed callers end the loop, and give its latencies. */
+  /**
+   * Saturates the system with `workload` for `seconds`. Only the callers that measure latency check
+   * the time to stop.
+   */
   async #closedLoop(
     session: Session,
     workload: Workload,
@@ -201,7 +210,7 @@ export class Contender {
     return runs;
   }
 
-  /** Gives the cores that the servers use together while nobody calls them. */
+  /** Returns the number of cores that all servers use together without any load. */
   async #watchIdle(seconds: number): Promise<number> {
     const before = this.#read();
     await sleep(seconds * 1_000, null, { signal: this.#signal });

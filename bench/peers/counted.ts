@@ -3,7 +3,7 @@ import { type ThreadUsage, threadUsageBy } from '../threads.ts';
 import type { Usage } from './processes.ts';
 import type { Run } from './report.ts';
 
-/** What a system has used up to a moment. */
+/** The cumulative CPU usage of a compared system at the time `atMs`. */
 export interface Reading extends Usage {
   readonly atMs: number;
   readonly threads: ThreadUsage | undefined;
@@ -12,11 +12,17 @@ export interface Reading extends Usage {
 export interface Readings {
   readonly before: Reading;
   readonly settled: Reading;
-  /** A system without seals has none. */
+  /**
+   * Usage after the epoch seal that followed the run. Null for systems other than Evenkeel, which
+   * have no seals.
+   */
   readonly sealed: Reading | null;
 }
 
-/** Counts all until the system had settled, and of the seal the share that falls on a run so long. */
+/**
+ * Returns the time and CPU usage to charge to a run of `seconds`: everything until its deferred
+ * work was done, plus the epoch seal prorated by `seconds` / SEAL_EVERY_SECONDS.
+ */
 export function counted(
   { before, settled, sealed }: Readings,
   seconds: number,

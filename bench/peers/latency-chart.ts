@@ -15,10 +15,13 @@ const RIGHT = WIDTH - 220;
 const TOP = 12;
 const BOTTOM = 300;
 const LINE_HEIGHT = 18;
-/** Evenkeel has the first. */
+/** Line colour of each system. The first is Evenkeel's. */
 const COLOURS = ['var(--line-a)', 'var(--line-b)', '#d9a441', '#5a9e6f', '#9a6fb0', 'var(--quiet)'];
 
-/** Plots the latency of the open loops against their rates. A line ends where its system fell behind. */
+/**
+ * Returns an HTML figure that plots each system's open-loop latency against the offered rate. A
+ * line ends at the last rate with which its system kept up.
+ */
 export function latencyChart(systems: readonly Measured[]): string {
   const pointsOf = ({ openLoops }: Measured) =>
     openLoops

@@ -19,7 +19,7 @@ it('offers the rates in order, until the system itself falls behind', async () =
   expect(sent).toBeLessThanOrEqual(10 + 20 + 40);
 });
 
-it('sums up the turns that reached a rate', () => {
+it('summarizes the rounds that reached a rate', () => {
   const runs = [
     { perSecond: 100, tookMs: [1, 2], serverCpuUs: 50 },
     { perSecond: 1_000, tookMs: [9], serverCpuUs: 1 },

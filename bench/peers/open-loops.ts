@@ -2,10 +2,13 @@ import { sendAtRate } from '../runner/loops.ts';
 import { latencyOf } from '../runner/timings.ts';
 import type { OpenLoop } from './report.ts';
 
-/** A system that answers this late can't keep up. Its latency would only tell the loop's length. */
+/**
+ * Latency above which a system counts as unable to keep up with the offered rate. Beyond that,
+ * latency would only reflect the length of the loop.
+ */
 export const BEHIND_MS_MAX = 2_000;
 
-/** One open loop of one turn, with which the system has kept up. */
+/** One open-loop measurement at a rate with which the system kept up. */
 export interface OpenRun {
   readonly perSecond: number;
   readonly tookMs: readonly number[];
@@ -16,11 +19,14 @@ interface Options {
   readonly rates: readonly number[];
   readonly seconds: number;
   readonly send: (number: number) => Promise<void>;
-  /** Tells the servers' CPU time so far. */
+  /** Returns the servers' cumulative CPU time in µs. */
   readonly cpuUs: () => number;
 }
 
-/** Offers each rate, the lowest first, and ends with the first one at which the system falls behind. */
+/**
+ * Offers each rate for `seconds`, lowest first, and stops at the first one with which the system
+ * cannot keep up. Returns the measurements before that one.
+ */
 export async function runOpenLoops({ rates, seconds, send, cpuUs }: Options): Promise<OpenRun[]> {
   const runs: OpenRun[] = [];
   for (const perSecond of rates.toSorted((a, b) => a - b)) {
@@ -37,7 +43,7 @@ export async function runOpenLoops({ rates, seconds, send, cpuUs }: Options): Pr
   return runs;
 }
 
-/** Sums up the turns of one rate. */
+/** Summarizes the open-loop measurements of all rounds at the rate `perSecond`. */
 export function openLoopOf(perSecond: number, all: readonly OpenRun[]): OpenLoop {
   const runs = all.filter((run) => run.perSecond === perSecond);
   if (runs.length === 0) return { perSecond, turns: 0, latencyMs: null, serverCpuUs: null };

@@ -15,7 +15,10 @@ import {
 } from './tables.ts';
 import type { Workload } from './workload.ts';
 
-/** Shows a report as one page that loads nothing. `again` is the command that repeats it. */
+/**
+ * Renders a `bench peers` report as a self-contained HTML page. `again` is the command that repeats
+ * the run.
+ */
 export function pageOf(report: PeersReport, again: string): string {
   const body = [
     `<header><p class="brand">Evenkeel · peers, alternating on one machine</p>

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { procStat } from '../../live/faults/proc-stat.ts';
 
-/** Linux counts a process's time in ticks of 10 ms. */
+/** Linux reports a process's CPU time in ticks of 10 ms. */
 const TICK_US = 10_000;
 
 export interface Usage {
@@ -9,10 +9,14 @@ export interface Usage {
   readonly clientCpuUs: number;
 }
 
-/** Tells what these servers with their children, and this process, have used so far. */
+/**
+ * Returns the cumulative CPU time of the servers `pids` with their children, and of this process as
+ * the client.
+ */
 export function usageOf(pids: readonly number[]): Usage {
   const all = [...pids, ...childrenOf(pids)];
-  // These four fields are user and system time: a process's own, and that of its ended children.
+  // Fields 14 to 17 of /proc/PID/stat: user and system time of the process and of its exited
+  // children.
   const ticks = ofLiving(all, (pid) => sum(procStat(pid).slice(11, 15).map(Number)));
   const { user, system } = process.cpuUsage();
   return {
@@ -21,14 +25,19 @@ export function usageOf(pids: readonly number[]): Usage {
   };
 }
 
-/** Gives the resident memory of these servers and their children. Shared pages count once. */
+/**
+ * Returns the memory (PSS) of these servers and their children, in MiB. Shared pages count once.
+ */
 export function memoryMib(pids: readonly number[]): number {
   const all = [...pids, ...childrenOf(pids)];
   const texts = ofLiving(all, (pid) => readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'));
   return sum(texts.map((text) => Number(/^Pss:\s+(\d+)/m.exec(text)?.[1] ?? 0))) / 1_024;
 }
 
-/** Signals the servers first, so that they start no child that would be missed. */
+/**
+ * Pauses or resumes the servers and their children. Servers are signalled first, so that they
+ * cannot start a child that would be missed.
+ */
 export function signalAll(pids: readonly number[], signal: 'SIGSTOP' | 'SIGCONT'): void {
   ofLiving(pids, (pid) => process.kill(pid, signal));
   ofLiving(childrenOf(pids), (pid) => process.kill(pid, signal));
@@ -39,7 +48,7 @@ function childrenOf(pids: readonly number[]): number[] {
   return ofLiving(all, (pid) => (pids.includes(Number(procStat(pid)[1])) ? [pid] : [])).flat();
 }
 
-/** Leaves out the processes that have ended meanwhile. */
+/** Maps `read` over `pids`, skipping processes that have exited. */
 function ofLiving<T>(pids: readonly number[], ask: (pid: number) => T): T[] {
   return pids.flatMap((pid) => {
     try {

@@ -28,12 +28,12 @@ const CONTEST = contestOf(3, { units: 4 }, [
   measured('peer', [50, 400, 150], 2),
 ]);
 
-it('takes the median of an odd and of an even number of turns', () => {
+it('takes the median of an odd and of an even number of rounds', () => {
   expect(spreadOf([10, 2, 9])).toEqual({ median: 9, min: 2, max: 10 });
   expect(spreadOf([10, 2, 9, 3]).median).toBe(6);
 });
 
-it('takes ratios turn by turn, CPU of all replicas and bytes of one', () => {
+it('takes ratios round by round, CPU of all replicas and bytes of one', () => {
   expect(speedTable(CONTEST, 'batches').rows.map((cells) => cells.join('|'))).toEqual([
     'own|8|100|-|50|-|2|11|20|2',
     'peer|8|75|2.00 (0.50-4.00)|75|1.00 (0.25-2.00)|2|11|30|3',

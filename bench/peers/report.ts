@@ -6,69 +6,89 @@ import type { Usage } from './processes.ts';
 import type { System } from './systems/system.ts';
 import type { Layout, Workload } from './workload.ts';
 
-/** The peers get the load of the plan's own layout. */
+/**
+ * The parameters of a `bench peers` run. Its own `Layout` fields define the load that the other
+ * systems get.
+ */
 export interface Plan extends Layout {
-  /** Further clusters of Evenkeel, which are compared with the same runs of the peers. */
+  /**
+   * Further Evenkeel clusters with different numbers of units. Each is compared with the same runs
+   * of the other systems.
+   */
   readonly otherLayouts: readonly Layout[];
   readonly workloads: readonly Workload[];
   readonly replicas: readonly (1 | 3)[];
   readonly turns: number;
   readonly seconds: number;
-  /** A batch has this many transfers. */
+  /** Transfers per batch. */
   readonly batch: number;
-  /** This many batches are in flight. */
+  /** Number of batches in flight. */
   readonly batches: number;
   readonly callers: number;
   readonly clients: number | undefined;
-  /** Open loops offer these numbers of single transfers a second. */
+  /** Rates of the open-loop measurements, in single transfers per second. */
   readonly rates: readonly number[];
 }
 
-/** The whole seal that was taken after a run. */
+/** The full cost of the epoch seal (balance snapshot) that Evenkeel took after a run. */
 export interface Seal {
   readonly seconds: number;
   readonly serverCpuUs: number;
-  /** The run's length over the time between two seals. So much of the seal counts in the run. */
+  /**
+   * Fraction of the seal's cost that is charged to the run: the run's length divided by the default
+   * seal interval.
+   */
   readonly share: number;
 }
 
 /**
- * Holds one workload in one turn of one system. Usage counts until the system has settled. Usage and
- * `settledSeconds` include the share of the seal.
+ * The measurement of one workload on one system in one round. CPU usage counts until the deferred
+ * work was done. It and `settledSeconds` include a prorated share of Evenkeel's epoch seal.
  */
 export interface Run extends Usage {
   readonly workload: Workload;
   readonly inFlight: number;
   readonly transfers: number;
-  /** The time from the first request to the last answer. */
+  /** Time from the first request to the last response. */
   readonly seconds: number;
-  /** The time from the first request until the work that was put off was done too. */
+  /** Time from the first request until the system's deferred work was done too. */
   readonly settledSeconds: number;
   readonly latencyMs: Latency;
-  /** Evenkeel alone has these two. */
+  /** Cost of the epoch seal after the run. Only for Evenkeel. */
   readonly seal?: Seal;
+  /** The servers' CPU time by kind of thread. Only for Evenkeel. */
   readonly threads?: ThreadUsage;
 }
 
 export interface OpenLoop {
   readonly perSecond: number;
-  /** The system was fast enough for the rate in this many turns. */
+  /** Number of rounds in which the system kept up with the rate. */
   readonly turns: number;
   readonly latencyMs: Latency | null;
-  /** The CPU time of all servers while the loops ran, for each transfer. */
+  /**
+   * CPU time of all servers per transfer during the open loops. Null if the system never kept up.
+   */
   readonly serverCpuUs: number | null;
 }
 
-/** Holds all that one system has done. Bytes and memory are those of all its replicas. */
+/**
+ * All measurements of one system in `bench peers`. Disk and memory are summed over its replicas.
+ */
 export interface Measured extends Pick<System, 'name' | 'version' | 'durable' | 'deferred'> {
-  /** Warming up counts here, as it does in `grownBytes`. */
+  /** Number of transfers booked, including the warm-up, which `grownBytes` also covers. */
   readonly transfers: number;
   readonly grownBytes: number;
-  /** A library has no memory of its own. */
+  /**
+   * Highest memory use of the servers after a run. Null for an embedded library, which has no
+   * processes.
+   */
   readonly memoryMib: number | null;
   readonly runs: readonly Run[];
   readonly openLoops: readonly OpenLoop[];
-  /** The cores that all servers use without load. It is measured after the open loops, if any. */
+  /**
+   * Median number of cores that all servers use without load. Null for an embedded library, or if
+   * there were no open loops.
+   */
   readonly idleCores: number | null;
 }
 
@@ -80,25 +100,25 @@ export interface Spread {
 
 export interface Speed {
   readonly perSecond: Spread;
-  /** Evenkeel's rate divided by this system's, turn by turn. Evenkeel itself has none. */
+  /** Evenkeel's rate divided by this system's, round by round. Null for Evenkeel itself. */
   readonly ratio: Spread | null;
 }
 
-/** Sums up the turns of one system at one workload. */
+/** Summary of one system's rounds at one workload. */
 export interface Result {
   readonly system: string;
   readonly workload: Workload;
   readonly inFlight: number;
   readonly answered: Speed;
   readonly settled: Speed;
-  /** Each quantile is the median of the turns. */
+  /** Latency percentiles, each the median over the rounds. */
   readonly latencyMs: Pick<Latency, 'p50' | 'p99'>;
-  /** CPU time is that of all replicas. */
+  /** CPU time per transfer, of all replicas together and of the client. */
   readonly perTransfer: Usage;
   readonly threadsPerTransfer?: ThreadUsage;
 }
 
-/** Compares one cluster of Evenkeel with the peers that have as many replicas. */
+/** The comparison of one Evenkeel cluster with the other systems at the same number of replicas. */
 export interface Contest {
   readonly replicas: number;
   readonly units: number;
@@ -107,14 +127,14 @@ export interface Contest {
   readonly systems: readonly Measured[];
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench peers`, as `--json` prints it. */
 export interface PeersReport {
   readonly machine: string;
   readonly plan: Plan;
   readonly contests: readonly Contest[];
 }
 
-/** Evenkeel must be the first of the systems. */
+/** Builds the comparison of `systems`, the first of which must be Evenkeel. */
 export function contestOf(
   replicas: number,
   { units, spareUnits }: UnitCounts,

@@ -24,20 +24,29 @@ import { type Layout, type Payments, paymentsOn } from './workload.ts';
 
 export interface TurnsOptions extends Pick<OnClusterOptions, 'dataDir' | 'signal' | 'progress'> {
   readonly plan: Plan;
-  /** With this the rounds end before the disk is full, and it gets their number. */
+  /**
+   * If set, rounds stop early before the disk fills up, and this callback gets the number of rounds
+   * that ran.
+   */
   readonly onRounds?: (rounds: number) => void;
 }
 
 export interface PeersOptions extends TurnsOptions, Pick<OnClusterOptions, 'command'> {
-  /** The path of TigerBeetle's server. */
+  /** Path of TigerBeetle's executable, or null to leave TigerBeetle out. */
   readonly tigerbeetle: string | null;
-  /** The `cmd/main.ts` of another checkout, whose servers are a peer. */
+  /**
+   * Path of another checkout's `cmd/main.ts`, whose servers are compared as one more system. Null
+   * for none.
+   */
   readonly otherMain: string | null;
   readonly postgres: boolean;
   readonly sqlite: boolean;
 }
 
-/** Lets Evenkeel and its peers take turns. Throws as soon as the books of one are wrong. */
+/**
+ * Compares Evenkeel with other ledgers under the same load, in alternating rounds. Throws as soon
+ * as one of them has wrong balances.
+ */
 export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   const { plan, dataDir, tigerbeetle, otherMain } = options;
   mustBeOnDisk(dataDir);
@@ -49,7 +58,7 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
       : [await findTigerBeetle(tigerbeetle, areRunsAlike, options.signal)]),
     ...(options.postgres ? await findPostgres() : []),
   ];
-  // PostgreSQL may run as another user, who must get through to a folder in this one.
+  // PostgreSQL may run as another user, who must be able to traverse this folder.
   if (options.postgres) chmodSync(dataDir, 0o711);
   const clusters = [plan, ...plan.otherLayouts].map((layout, i) => {
     const name = i === 0 ? 'Evenkeel' : `Evenkeel, ${unitsText(layout)}`;
@@ -79,7 +88,10 @@ function otherCheckout(main: string, units: number): Start {
   return (site) => startEvenkeel(site, { name, units, command, bundles: true });
 }
 
-/** Starts clusters of Evenkeel and their peers, lets them take turns, and gives them in that order. */
+/**
+ * Starts the Evenkeel `clusters` and the `peers`, and runs them one at a time in alternating
+ * rounds. Returns their measurements, clusters first.
+ */
 export function measureInTurns(
   options: TurnsOptions,
   replicas: 1 | 3,
@@ -121,7 +133,10 @@ export function measureInTurns(
   });
 }
 
-/** Gives `work` places for servers, and clears them however the work ends. */
+/**
+ * Runs `work` with a factory of folders for servers. However it ends, all servers are stopped and
+ * their folders removed.
+ */
 async function withSites<T>(
   options: TurnsOptions,
   replicas: 1 | 3,
@@ -152,7 +167,7 @@ async function withSites<T>(
   }
 }
 
-/** Runs the last one first, and all of them even if one throws. */
+/** Calls the cleanup functions in reverse order, and all of them even if one throws. */
 async function stopAll(stops: (() => unknown)[]): Promise<void> {
   try {
     await stops.pop()?.();

@@ -1,11 +1,20 @@
 import fs from 'node:fs';
 
-/** Servers stop leading well before their disk is full. */
+/**
+ * Disk space that must stay free, because servers give up leadership well before their disk is
+ * full.
+ */
 const RESERVE_BYTES = 2 ** 30;
-/** A round writes this many times more than the largest so far if the machine gets faster. */
+/**
+ * Safety factor: the next round may write twice as much as the largest so far, if the machine gets
+ * faster.
+ */
 const GROWTH_TIMES = 2;
 
-/** Gives a function that tells, after each round, whether the folder's disk can take another. */
+/**
+ * Returns a function to call after each round, which reports whether the disk of `folder` has space
+ * for another round.
+ */
 export function watchSpace(folder: string): () => boolean {
   const freeBytes = (): number => {
     const { bavail, bsize } = fs.statfsSync(folder);

@@ -5,14 +5,20 @@ import { BEHIND_MS_MAX } from './open-loops.ts';
 import { type Contest, type PeersReport, replicasText, type Spread, unitsText } from './report.ts';
 import { WORKLOADS, type Workload } from './workload.ts';
 
-/** The terminal, Markdown and the page show the same tables. The first column names the system. */
+/**
+ * A result table of `bench peers`, rendered alike as text, Markdown or HTML. The first column
+ * labels the row.
+ */
 export interface Table {
   readonly title: string;
   readonly head: readonly string[];
   readonly rows: readonly (readonly string[])[];
 }
 
-/** Fewer turns say too little about the spread. */
+/**
+ * Minimum number of rounds for a result. With fewer the spread is unreliable, and the report calls
+ * the run a trial.
+ */
 export const TURNS_MIN = 5;
 const NONE = '-';
 
@@ -101,7 +107,7 @@ export function spaceTable({ replicas, systems }: Contest): Table {
   };
 }
 
-/** Tells where Evenkeel's time goes. The first column names the workload. */
+/** Returns the table of Evenkeel's CPU time by thread, with a row for each workload. */
 export function threadsTable({ replicas, results, systems, ...units }: Contest): Table {
   const threads = ['logic', 'books', 'audit', 'flush', 'rest'] as const;
   const rows = results.flatMap(({ system, workload, threadsPerTransfer: used }) => {
@@ -128,12 +134,14 @@ export function threadsTable({ replicas, results, systems, ...units }: Contest):
   };
 }
 
-/** Says for each system what an answer means, and what comes after it. */
+/**
+ * Returns a line for each system that says what its response guarantees, and which work it defers.
+ */
 export function promisesOf({ systems }: Contest): string[] {
   return systems.map((of) => `${of.name} (${of.version}): ${of.durable} ${of.deferred}`);
 }
 
-/** Keeps three digits, for no figure here is more exact. */
+/** Formats a number with 3 significant digits, because no measurement is more precise. */
 export function figure(value: number): string {
   return count(Number(value.toPrecision(3)));
 }

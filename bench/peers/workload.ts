@@ -11,16 +11,22 @@ export const WORKLOADS = {
 
 export type Workload = keyof typeof WORKLOADS;
 
-/** This is the largest request that all systems take. */
+/** The largest batch that all compared systems accept. */
 export const BATCH = 8_189;
 export const DEPOSIT = 1_000_000_000_000n;
 const AMOUNTS = Array.from({ length: 10_000 }, (_, i) => BigInt(i + 1));
 
-/** The numbers of a customer lie together, so that a draw misses the cache once for each side. */
+/**
+ * Offsets in a customer's record. The fields are adjacent, so that generating a transfer costs one
+ * cache miss per account.
+ */
 const Field = { id: 0, debits: 1, credits: 2, transfers: 3 } as const;
 const FIELDS = 4;
 
-/** Gives a transfer the shape that one system's client takes, so that none pays for a copy. */
+/**
+ * Builds a transfer in the form that one system's client takes, so that no system pays for a
+ * conversion.
+ */
 export type Shape<T> = (
   id: bigint,
   debitId: bigint,
@@ -28,6 +34,7 @@ export type Shape<T> = (
   amount: bigint,
   reference: bigint,
 ) => T;
+/** Generates the next transfer, in the form that `shape` builds. */
 export type Draw = <T>(shape: Shape<T>) => T;
 
 export interface Sums {
@@ -36,15 +43,18 @@ export interface Sums {
   readonly credits: bigint;
 }
 
-/** A cluster of Evenkeel, with the load that depends on its units. */
+/** The number of units of an Evenkeel cluster, and the parameters of the load that depend on it. */
 export interface Layout extends UnitCounts {
-  /** This is a multiple of `units`. */
+  /** Number of customer accounts, a multiple of `units`. */
   readonly accounts: number;
-  /** The share of transfers between units. */
+  /** Fraction of transfers that cross units. */
   readonly crossings: number;
 }
 
-/** Without a share of `crossings` anybody pays anybody. */
+/**
+ * Returns a layout with `accounts` rounded up to an equal number per unit, at least 2. If
+ * `crossings` is null, it uses the fraction that random pairs of accounts give.
+ */
 export function layoutOf(units: number, accounts: number, crossings: number | null): Layout {
   return {
     units,
@@ -53,7 +63,10 @@ export function layoutOf(units: number, accounts: number, crossings: number | nu
   };
 }
 
-/** With spare units customers fall where their ids put them, and anybody pays anybody. */
+/**
+ * Returns the layout of a cluster with spare (nearly empty) units. Customers are in whichever unit
+ * their ids hash to, and pay each other at random.
+ */
 export function spareLayoutOf(counts: UnitCounts, accounts: number): Layout {
   const owners = slotOwners(counts.units, counts.spareUnits);
   let within = 0;
@@ -62,7 +75,7 @@ export function spareLayoutOf(counts: UnitCounts, accounts: number): Layout {
   return { ...layoutOf(counts.units, accounts, 1 - within), ...counts };
 }
 
-/** Gives the payments of a layout on this cluster. */
+/** Returns the transfer generator for `layout`, with account ids that match the cluster's units. */
 export function paymentsOn(
   topology: Topology,
   { units, spareUnits = 0, accounts, crossings }: Layout,
@@ -72,24 +85,36 @@ export function paymentsOn(
   return new Payments([Array.from({ length: 1 + accounts }, (_, i) => FIRST_ID + BigInt(i))], 0);
 }
 
-/** Draws the transfers of one system, and keeps the books that the system must then have. */
+/**
+ * Generates the random transfers for one system, and tracks the sums that its accounts must then
+ * have.
+ */
 export class Payments {
-  /** A treasury pays the deposits of its own unit, for crossings would make the opening slow. */
+  /**
+   * One funding account per unit. Each pays the opening deposits of its own unit's customers,
+   * because cross-unit transfers would slow the setup.
+   */
   readonly treasuryIds: readonly bigint[];
-  /** Customers are numbered unit by unit. Number 0 is the hot account. */
+  /** Number of customers. They are indexed unit by unit, and index 0 is the hot account. */
   readonly customers: number;
   readonly #perUnit: number;
   readonly #crossings: number;
-  /** These two are views of the same memory. */
+  /**
+   * Each customer's expected sums and transfer count, at the offsets of `Field`. Shares its memory
+   * with `#ids`.
+   */
   readonly #numbers: Float64Array;
   readonly #ids: BigUint64Array;
   readonly #reference = new BigUint64Array(1);
   readonly #referenceWords = new Uint32Array(this.#reference.buffer);
   #count = 0;
-  /** Every system starts from this seed. */
+  /** Xorshift state. Every system starts from the same seed. */
   #random = 0x2545f491;
 
-  /** Each unit has a treasury, which comes first, and the same number of customers, at least two. */
+  /**
+   * `idsByUnit` lists, for each unit, its funding account and then its customers. All units need
+   * the same number of customers, at least 2.
+   */
   constructor(idsByUnit: readonly (readonly bigint[])[], crossings: number) {
     this.treasuryIds = idsByUnit.map((ids) => ids[0]!);
     this.#perUnit = idsByUnit[0]!.length - 1;
@@ -103,7 +128,7 @@ export class Payments {
     }
   }
 
-  /** Counts the transfers drawn between customers. */
+  /** Number of transfers between customers generated so far. */
   get count(): number {
     return this.#count;
   }
@@ -112,7 +137,10 @@ export class Payments {
     return this.#ids[customer * FIELDS + Field.id]!;
   }
 
-  /** Draws the deposit of one customer after the other. Each customer must get exactly one. */
+  /**
+   * Returns a generator of opening deposits for consecutive customers, from index `first` on. Each
+   * customer must get exactly one.
+   */
   depositsFrom(first: number): Draw {
     let customer = first;
     return (shape) => {
@@ -121,7 +149,7 @@ export class Payments {
     };
   }
 
-  /** Draws a transfer that the limit must refuse. */
+  /** Generates a transfer that would overdraw its account, which the system must refuse. */
   readonly overdraft: Draw = (shape) => shape(id(), this.idOf(1), this.idOf(0), 2n * DEPOSIT, 0n);
 
   readonly between: Draw = (shape) => {
@@ -152,12 +180,15 @@ export class Payments {
     };
   }
 
-  /** Counts the transfers of a customer, with the deposit. */
+  /**
+   * Returns the number of transfers that a customer's statement must have, including the opening
+   * deposit.
+   */
   transfersOf(customer: number): number {
     return this.#numbers[customer * FIELDS + Field.transfers]! + 1;
   }
 
-  /** Draws any customer but the hot one. */
+  /** Returns the index of a random customer other than the hot account. */
   coldCustomer(): number {
     return 1 + this.#below(this.customers - 1);
   }
@@ -169,7 +200,7 @@ export class Payments {
     this.#numbers[credit * FIELDS + Field.credits]! += amount;
     this.#numbers[credit * FIELDS + Field.transfers]! += 1;
     this.#count += 1;
-    // A reference has 63 bits, for the integers of SQL are signed.
+    // A reference has 63 bits, because SQL integers are signed.
     this.#referenceWords[0] = this.#word();
     this.#referenceWords[1] = this.#word() >>> 1;
     const reference = this.#reference[0]!;
@@ -180,7 +211,7 @@ export class Payments {
     return Math.floor((this.#word() / 2 ** 32) * bound);
   }
 
-  /** Draws 32 bits by xorshift. */
+  /** Returns 32 random bits (xorshift). */
   #word(): number {
     this.#random ^= this.#random << 13;
     this.#random ^= this.#random >>> 17;

@@ -13,8 +13,9 @@ import { timed } from '../runner/timings.ts';
 import { NO_TIMED_SEALS } from '../settle.ts';
 import { serversCpuSeconds } from '../usage.ts';
 
-// Times a new replica, verify-books and a restore with each checkout, on the same books, beside cp and
-// sha256sum. The first checkout books the transfers, unless an earlier run has left them in FOLDER:
+// Times the building of a new replica, verify-books and a restore with each checkout, on the same
+// books, with cp and sha256sum as baselines. The first checkout books the transfers, unless an
+// earlier run has left them in FOLDER:
 //   node bench/repairs/measure-repairs.ts FOLDER TRANSFERS CHECKOUT...
 
 const [folder = '', transfers = '', ...checkouts] = process.argv.slice(2);
@@ -68,7 +69,10 @@ async function load(checkout: string): Promise<void> {
   renameSync(cluster, loaded);
 }
 
-/** Counts the CPU time of all servers until the new one is a voter, less what three take when idle. */
+/**
+ * Adds a server, and prints the time until it votes in all units, and the CPU time of all servers
+ * less their idle usage.
+ */
 async function newReplica(servers: LocalCluster, operator: EvenkeelClient): Promise<void> {
   await servers.seal(WAIT_MS);
   const [joiner] = await servers.startJoiners([ZONES[1]!]);

@@ -7,12 +7,13 @@ const ACCOUNTS_PER_UNIT = 8;
 const AMOUNT_MAX = 1_000;
 const CROSSING_SHARE = 0.1;
 
+/** A transfer to send, with the units of its accounts. */
 export interface Offer {
   readonly transfer: NewTransfer;
   readonly units: readonly number[];
 }
 
-/** Opens accounts without a limit in every unit. */
+/** The accounts of `bench rooms`: 8 in each unit, without limits. */
 export class RoomsAccounts {
   readonly #byUnit: readonly (readonly bigint[])[];
 
@@ -31,7 +32,9 @@ export class RoomsAccounts {
     return this.#byUnit.flat();
   }
 
-  /** Draws a transfer that debits an account of this unit. */
+  /**
+   * Generates a random transfer that debits an account in `unit`. One in 10 credits another unit.
+   */
   offer(unit: number, draw: Draw): Offer {
     const { length: units } = this.#byUnit;
     const crosses = units > 1 && draw.chance(CROSSING_SHARE);

@@ -23,10 +23,10 @@ const LANE = 10;
 const UNIT_GAP = 8;
 const LATENCY_HEIGHT = 220;
 
-/** Both charts have the same axis of time, with the phases behind it. */
+/** The time axis and shaded phases that the placement chart and the latency chart share. */
 class Frame {
   readonly #phases: RoomsReport['phases'];
-  /** Its labels count from the start of the first phase. */
+  /** The time scale, with 0 at the start of the first phase. */
   readonly #time: TimeScale;
   readonly fromMs: number;
 
@@ -58,7 +58,10 @@ class Frame {
   }
 }
 
-/** Draws a block for each unit, with a lane for each room. */
+/**
+ * Returns an SVG chart of each unit's replicas over time: a block for each unit, with a row for
+ * each zone.
+ */
 export function staysChart(report: RoomsReport): string {
   const { units, servers, stays } = report;
   const frame = new Frame(report);
@@ -80,7 +83,10 @@ export function staysChart(report: RoomsReport): string {
   return frame.svg('Where each unit lives over time', units * block, [...labels, ...bars]);
 }
 
-/** The scale is logarithmic, so that the median and a pause both show. */
+/**
+ * Returns an SVG chart of latency over time. The scale is logarithmic, so that both the median and
+ * a pause are visible.
+ */
 export function latencyChart(report: RoomsReport): string {
   const frame = new Frame(report);
   const steps = report.timeline.filter(

@@ -12,11 +12,14 @@ interface LoadOptions {
   readonly perSecond: number;
 }
 
-/** Books at a steady rate, unit after unit, and keeps what the clients saw. */
+/**
+ * Sends transfers at a constant rate, cycling through the units, and records their outcomes and
+ * timings. It starts when it is constructed.
+ */
 export class SteadyLoad {
   readonly told = new Told();
   readonly asked: Asked[] = [];
-  /** Each transfer that was not booked has left its reason here. */
+  /** One message for each transfer that was refused or failed. */
   readonly failures: string[] = [];
   readonly #options: LoadOptions;
   readonly #startMs = performance.now();
@@ -32,12 +35,12 @@ export class SteadyLoad {
     );
   }
 
-  /** Gives the time since the load began. */
+  /** Milliseconds since the load started. */
   get nowMs(): number {
     return Math.round(performance.now() - this.#startMs);
   }
 
-  /** Asks nothing new, and waits for every answer. */
+  /** Stops sending, and waits for all outstanding responses. */
   async stop(): Promise<void> {
     this.#ending.abort();
     await this.#sending;

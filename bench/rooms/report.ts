@@ -1,13 +1,13 @@
 import { type Asked, longestGapMs } from '../failover/gaps.ts';
 import { latencyOf } from '../runner/timings.ts';
 
-/** All times count from the start of the load. */
+/** A time interval, in ms since the start of the load. */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** These figures are of the transfers that fell due within a span of time. */
+/** Counts and latencies of the transfers that were scheduled within a time interval. */
 export interface Figures extends Span {
   readonly transfers: number;
   readonly failed: number;
@@ -18,13 +18,16 @@ export interface Figures extends Span {
 
 export interface PhaseReport extends Figures {
   readonly name: string;
-  /** The unit that was silent longest gave no client an answer for this long. */
+  /**
+   * Longest time in which some unit answered no transfer, among the pauses that began in this
+   * phase.
+   */
   readonly pauseMs: number;
 }
 
 export type Part = 'leads' | 'votes' | 'follows';
 
-/** A server had a copy of a unit, in one part, for a span of time. */
+/** A time interval during which a server held a replica of a unit in one role. */
 export interface Stay extends Span {
   readonly unitId: number;
   readonly serverId: number;
@@ -44,10 +47,10 @@ export interface RoomsReport {
   readonly failed: number;
   readonly pauseMs: number;
   readonly phases: readonly PhaseReport[];
-  /** Each half second has figures of its own. */
+  /** Counts and latencies for each half second. */
   readonly timeline: readonly Figures[];
   readonly stays: readonly Stay[];
-  /** The checks have found this wrong. */
+  /** Problems that the checks found. Empty if all passed. */
   readonly wrong: readonly string[];
 }
 
@@ -55,7 +58,7 @@ const TIMELINE_STEP_MS = 500;
 
 export function phaseOf(name: string, span: Span, asked: readonly Asked[]): PhaseReport {
   const units = new Set(asked.flatMap((one) => one.units));
-  // A pause that begins in this phase counts whole, also where it ends in the next one.
+  // A pause that begins in this phase counts in full, even if it ends in the next.
   const gaps = [...units].map((unit) => {
     const next = asked.reduce(
       (first, { units: touched, answeredMs: atMs }) =>

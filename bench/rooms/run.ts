@@ -17,20 +17,23 @@ import { phaseText } from './text.ts';
 
 export interface RoomsOptions extends OnClusterOptions {
   readonly perSecond: number;
-  /** Each of the three phases in which nothing moves takes this long. */
+  /** Length of each of the three steady phases, in which no replica moves. */
   readonly restMs: number;
 }
 
 const LOOK_MS = 100;
 const SETTLE_MS_MAX = 300_000;
-/** Servers compile their hot code in the first seconds of load, which belong to no phase. */
+/** Initial load that belongs to no phase, during which V8 compiles the servers' hot code. */
 const WARM_UP_MS = 3_000;
 
-/** Takes real servers from three rooms to five and back under load, and checks their books. */
+/**
+ * Grows a cluster of real servers from three zones to five and shrinks it back, under load, and
+ * then checks its books.
+ */
 export function benchRooms(options: RoomsOptions): Promise<RoomsReport> {
   return onCluster(options, { zones: 3, grows: true }, async (cluster, clients) => {
     const accounts = await RoomsAccounts.create(clients[0]!);
-    // Further servers would start on machines of their own, so their start is not measured.
+    // Further servers would start on their own machines, so their start is not measured.
     options.progress('starting two more servers, which wait to be added');
     const joiners = await cluster.startJoiners(FURTHER_ZONES);
     const views = new Views(cluster);
@@ -115,7 +118,7 @@ class Journey {
   }
 
   async #grow(joiners: readonly LocalServer[]): Promise<void> {
-    // With lists the units stay where they are, and the new servers come empty.
+    // Once units have explicit placements, they stay where they are, and new servers join empty.
     await this.#balance();
     for (const zone of FURTHER_ZONES) await this.#operator.addZone(zone);
     for (const joiner of joiners) {
@@ -143,7 +146,10 @@ class Journey {
     });
   }
 
-  /** Asks again while an earlier change is not through, or a busy server counts as unwell. */
+  /**
+   * Runs a cluster change, and retries while it is refused for a transient reason, such as a
+   * previous change in flight or a busy server that counts as unhealthy.
+   */
   async #change<T>(ask: () => Promise<T>): Promise<T> {
     const untilMs = performance.now() + SETTLE_MS_MAX;
     for (;;) {

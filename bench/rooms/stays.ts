@@ -1,10 +1,16 @@
 import type { Topology, TopologyUnit } from '../../client/index.ts';
 import type { Part, Stay } from './report.ts';
 
-/** Notes from the servers' answers which of them has had each unit, and when. */
+/**
+ * Builds, from polls of the servers' topology, the history of which server held each unit, in which
+ * role and when.
+ */
 export class Stays {
   readonly #all: { -readonly [Field in keyof Stay]: Stay[Field] }[] = [];
-  /** Holds the place in `#all` of each copy that was there at the last look. */
+  /**
+   * Index in `#all` of each interval that was still open at the last poll, by unit, server and
+   * role.
+   */
   #open = new Map<string, number>();
 
   get all(): readonly Stay[] {

@@ -12,7 +12,10 @@ export const PHASE_COLUMNS = [
   'longest pause',
 ];
 
-/** The name of a phase for people. The JSON report keeps its released names, which say "rooms". */
+/**
+ * Returns a phase's name for display, with "zones" for "rooms". The JSON report keeps the released
+ * names.
+ */
 export function phaseText({ name }: { readonly name: string }): string {
   return name.replace('rooms', 'zones');
 }

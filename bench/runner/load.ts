@@ -6,29 +6,36 @@ import { drawMany, layoutOf, type Payments, paymentsOn, type Shape } from '../pe
 import { afterSeconds, closedLoop, sendAtRate, type Throughput } from './loops.ts';
 import type { Timings } from './timings.ts';
 
-/** Random transfers between the accounts of a bench. The clients take turns to send them. */
+/**
+ * A workload of random transfers between a benchmark's accounts, sent through `clients` in
+ * round-robin order.
+ */
 export interface Load {
   readonly clients: readonly EvenkeelClient[];
   readonly payments: Payments;
-  /** How many transfers a request has; 1 stands for single-transfer messages on streams. */
+  /** Transfers per request. With 1, each is sent as a single transfer on a stream. */
   readonly batch: number;
-  /** Each transfer has a note of 100 bytes with a reference of its own. */
+  /** Whether each transfer carries a 100-byte note (remittance data) with a unique reference. */
   readonly notes?: boolean;
 }
 
 interface LoadOptions extends Partial<Pick<Load, 'batch'>> {
   readonly accounts: number;
-  /** The share of transfers between units. Without one anybody pays anybody. */
+  /** Fraction of transfers that cross units. Null or absent picks both accounts at random. */
   readonly crossings?: number | null;
 }
 
 export const BATCH_MAX = 8_190;
 export const NOTED_BATCH_MAX = 3_000;
-/** This many requests over all clients are unanswered while the most is asked for. */
+/** Requests in flight, over all clients, that saturate a cluster with single transfers. */
 export const IN_FLIGHT_SINGLE = 6_000;
+/** Requests in flight, over all clients, that saturate a cluster with batches. */
 export const IN_FLIGHT_BATCHES = 12;
 
-/** Creates the accounts of a load. */
+/**
+ * Creates and funds a benchmark's accounts, and returns a workload of random transfers between
+ * them.
+ */
 export async function openLoad(
   clients: readonly EvenkeelClient[],
   options: LoadOptions,
@@ -38,7 +45,7 @@ export async function openLoad(
   return load;
 }
 
-/** Makes a load on the accounts that `openLoad` has created. */
+/** Returns a workload on accounts that an earlier `openLoad` has created. Books nothing. */
 export async function knownLoad(
   clients: readonly EvenkeelClient[],
   { accounts, batch = BATCH_MAX, crossings = null }: LoadOptions,
@@ -61,7 +68,7 @@ const notedTransferOf: Shape<NewTransfer> = (id, debit, credit, amount, userData
   return Object.assign(transferOf(id, debit, credit, amount, userData64), { note });
 };
 
-/** Books as much as the servers take. */
+/** Books transfers as fast as the servers accept them (a closed loop), for `seconds`. */
 export function loadFully(
   load: Load,
   seconds: number,
@@ -70,7 +77,7 @@ export function loadFully(
   return closedLoop(inFlight, afterSeconds(seconds), (caller) => book(load, caller));
 }
 
-/** Books so many transfers, as fast as the servers take them. */
+/** Books exactly `count` transfers, as fast as the servers accept them. */
 export async function loadCount(
   load: Load,
   count: number,
@@ -85,12 +92,18 @@ export async function loadCount(
   await closedLoop(inFlight, () => left <= 0, send);
 }
 
-/** Books so many transfers a second, whatever the servers take. */
+/**
+ * Sends `perSecond` transfers per second for `seconds`, whether or not the servers keep up (an open
+ * loop).
+ */
 export function loadAtRate(load: Load, perSecond: number, seconds: number): Promise<Timings> {
   return sendAtRate({ perSecond: perSecond / load.batch, seconds }, (number) => book(load, number));
 }
 
-/** Books one request through the client whose turn it is, and returns its number of transfers. */
+/**
+ * Books one request through client number `index`, modulo the number of clients, and returns its
+ * number of transfers. Throws if any is refused.
+ */
 export async function book(load: Load, turn: number, options?: CallOptions): Promise<number> {
   const { clients, payments, batch, notes } = load;
   const client = clients[turn % clients.length]!;

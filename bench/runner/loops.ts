@@ -1,11 +1,5 @@
-// The load runner. Every bench that loads a cluster is put together from the files of this folder:
-//
-// - loops.ts sends requests: in a closed loop, which finds the highest rate, or in an open loop at a
-//   given rate, which finds latencies. The loops do not know what a request is.
-// - load.ts is the usual request, random transfers, on those loops.
-// - thread.ts runs an open loop in a thread of its own.
-// - turns.ts lets the cases of a comparison take turns.
-// - timings.ts turns the record of an open loop into figures.
+// Load generators that work with any kind of request: a closed loop, which finds the maximum
+// throughput, and an open loop at a fixed rate, which finds latencies.
 
 import { BankError } from '../../bank/index.ts';
 import { ClientError } from '../../client/index.ts';
@@ -14,16 +8,17 @@ import { openLoop } from './open-loop.ts';
 import type { Timings } from './timings.ts';
 
 export interface Throughput {
-  /** The number of transfers that were booked. */
+  /** Number of transfers that were booked. */
   readonly answered: number;
-  /** The time until the last answer. */
+  /** Time from the start of the loop until the last response. */
   readonly seconds: number;
   readonly perSecond: number;
 }
 
 /**
- * Lets each of `inFlight` callers follow every answer with its next request, until `isOver` or the
- * first failure. `send` returns the number of transfers that its request has booked.
+ * Closed-loop load: each of `inFlight` callers sends its next request as soon as the last one is
+ * answered, until `isOver` or the first failure. `send` returns the number of transfers that its
+ * request booked.
  */
 export async function closedLoop(
   inFlight: number,
@@ -36,7 +31,7 @@ export async function closedLoop(
   const call = async (caller: number): Promise<void> => {
     while (!hasFailed && !isOver()) {
       const count = await send(caller);
-      answered += count; // The sum must not be read before the await, for others count meanwhile.
+      answered += count; // `answered += await …` would lose other callers' updates.
     }
   };
   try {
@@ -49,7 +44,7 @@ export async function closedLoop(
   return { answered, seconds, perSecond: answered / seconds };
 }
 
-/** Makes the condition that ends a closed loop so many seconds from now. */
+/** Returns a predicate that becomes true `seconds` from now, for ending a closed loop. */
 export function afterSeconds(seconds: number): () => boolean {
   const endMs = performance.now() + seconds * 1_000;
   return () => performance.now() >= endMs;
@@ -57,17 +52,26 @@ export function afterSeconds(seconds: number): () => boolean {
 
 export interface Rate {
   readonly perSecond: number;
-  /** The loop ends after this time, or when the signal is aborted. */
+  /** Duration of the loop. If absent, the loop runs until `signal` is aborted. */
   readonly seconds?: number;
   readonly signal?: AbortSignal;
-  /** Failures are recorded, and the loop goes on. By default it throws the first one. */
+  /**
+   * Whether failed requests are recorded while the loop continues. By default the first failure is
+   * thrown.
+   */
   readonly recordsFailures?: boolean;
 }
 
-/** Requests are numbered from 0. `dueMs` is a time of `performance.now()`. */
+/**
+ * Sends one request of an open loop. `number` counts from 0, and `dueMs` is its scheduled send time
+ * by `performance.now()`.
+ */
 export type Send = (number: number, dueMs: number) => Promise<unknown>;
 
-/** Sends each request when it falls due, whatever is unanswered, and waits for all answers. */
+/**
+ * Open-loop load: sends each request at its scheduled time, however many are unanswered. Then waits
+ * for all responses, and returns their timings.
+ */
 export async function sendAtRate(rate: Rate, send: Send): Promise<Timings> {
   const { perSecond, seconds = Number.POSITIVE_INFINITY, recordsFailures } = rate;
   const timings: Timings = { dueMs: [], tookMs: [], failures: new Map() };
@@ -99,7 +103,10 @@ export async function sendAtRate(rate: Rate, send: Send): Promise<Timings> {
   return timings;
 }
 
-/** Sends requests at a rate for as long as `work` takes. */
+/**
+ * Sends `perSecond` requests per second while `work` runs. Returns the result of `work` and the
+ * requests' timings.
+ */
 export async function sendDuring<T>(
   perSecond: number,
   send: Send,
@@ -110,7 +117,7 @@ export async function sendDuring<T>(
   return Promise.all([work().finally(() => over.abort()), sending]);
 }
 
-/** Returns the code under which a report counts a failure. */
+/** Returns the label under which reports count a failure: the error's code, or else its text. */
 export function reasonOf(error: unknown): string {
   const hasCode =
     error instanceof RefusedError || error instanceof ClientError || error instanceof BankError;

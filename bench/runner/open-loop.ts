@@ -1,19 +1,24 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A sender that is behind pauses after this time, so that answers and timeouts free its memory. */
+/**
+ * Longest time that a sender which is behind schedule keeps sending without a break. The break lets
+ * responses and timeouts run, which frees memory.
+ */
 const BURST_MS_MAX = 1_000;
 
 interface Options {
-  /** The loop ends after so many requests, or when the signal is aborted. */
+  /** Number of requests to send. If absent, the loop runs until `signal` is aborted. */
   readonly count?: number;
   readonly signal?: AbortSignal;
-  /** Requests that fall due within this time leave together. */
+  /**
+   * Sleep between bursts, by default 2 ms. Requests that become due meanwhile are sent together.
+   */
   readonly paceMs?: number;
 }
 
 /**
- * Calls `send` for each request when it falls due, whether or not earlier ones are answered. Times
- * are those of `performance.now()`.
+ * Calls `send` at a fixed rate, whether or not earlier requests are answered. `dueMs` is the
+ * request's scheduled time by `performance.now()`.
  */
 export async function openLoop(
   perSecond: number,
@@ -23,7 +28,7 @@ export async function openLoop(
   const perMs = perSecond / 1_000;
   const startMs = performance.now();
   for (let sent = 0; sent < count && signal?.aborted !== true; ) {
-    // The first request falls due at the start.
+    // The first request is due at the start.
     const due = Math.min(count, 1 + Math.floor((performance.now() - startMs) * perMs));
     const pauseMs = performance.now() + BURST_MS_MAX;
     for (; sent < due && performance.now() < pauseMs; sent += 1) send(sent, startMs + sent / perMs);

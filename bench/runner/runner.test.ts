@@ -69,7 +69,7 @@ it('a request counts for the span in which it fell due', () => {
 it.each([
   [false, { a: [1, 3, 5], b: [2, 4, 6] }],
   [true, { a: [1, 4, 5], b: [2, 3, 6] }],
-])('cases take turns, alternating: %s', async (alternates, expected) => {
+])('cases are interleaved, alternating: %s', async (alternates, expected) => {
   let turn = 0;
   const next = () => Promise.resolve(++turn);
   const options = { rounds: 3, alternates, progress: () => {} };

@@ -7,18 +7,21 @@ import type { Timings } from './timings.ts';
 export interface SmallClientTask {
   readonly addresses: readonly string[];
   readonly accounts: number;
-  /** Requests a second. */
+  /** Requests per second. */
   readonly perSecond: number;
-  /** The requests with odd numbers look an account up. All others are single transfers. */
+  /** Whether odd-numbered requests are account lookups. All other requests are single transfers. */
   readonly looksUp: boolean;
 }
 
-/** The thread of the large clients yields by this much, as if it had a machine of its own. */
+/**
+ * Nice value for the thread that drives the heavy load, so that it does not slow the small client,
+ * as if it ran on another machine.
+ */
 const NICENESS = 10;
 
 /**
- * Runs a client with few requests beside `work`, which drives large clients. The calling thread keeps
- * its lower priority afterwards.
+ * Runs a low-rate client in a worker thread while `work` generates heavy load, and returns its
+ * timings with the result. On Linux this lowers the calling thread's priority for good.
  */
 export function withSmallClient<T>(
   cluster: LocalCluster,
@@ -26,7 +29,7 @@ export function withSmallClient<T>(
   work: () => Promise<T>,
 ): Promise<[T, Timings]> {
   return withLoadThread(cluster, SMALL_CLIENT_WORKER, task, () => {
-    // Linux sets the priority of this thread alone, and of those that it starts later.
+    // On Linux this affects only the calling thread, and threads that it starts later.
     if (process.platform === 'linux') setPriority(NICENESS);
     return work();
   });

@@ -5,8 +5,9 @@ import { type Send, sendAtRate } from './loops.ts';
 import type { Timings } from './timings.ts';
 
 /**
- * Runs the open loop of a worker file for as long as `work` takes. The loop has a thread of its own,
- * because in the thread of the work it would wait for that work, and not for the servers.
+ * Runs the open-loop load in the worker `file` while `work` runs, and returns its timings with the
+ * result. A separate thread is needed because otherwise the latencies would include waiting for
+ * `work`'s event loop.
  */
 export async function withLoadThread<T>(
   cluster: LocalCluster,
@@ -21,7 +22,10 @@ export async function withLoadThread<T>(
   return Promise.all([work().finally(() => worker.postMessage('stop')), ended]);
 }
 
-/** The worker's side of `withLoadThread`. Failed requests are recorded. */
+/**
+ * The worker's side of `withLoadThread`: sends requests at a fixed rate until told to stop, then
+ * posts their timings, including failures.
+ */
 export async function runLoadThread(perSecond: number, send: Send): Promise<void> {
   const stopping = new AbortController();
   parentPort!.once('message', () => stopping.abort());

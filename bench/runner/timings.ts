@@ -1,16 +1,22 @@
 import { quantile } from '../../sim/report/quantile.ts';
 
-/** The record of an open loop, by the number of the request. Threads can pass it to each other. */
+/**
+ * Raw results of an open-loop load, indexed by request number. Plain data, so it can be posted
+ * between threads.
+ */
 export interface Timings {
-  /** When each request fell due, as a time of `sharedNowMs`. */
+  /** Scheduled send time of each request, on the clock of `sharedNowMs`. */
   readonly dueMs: number[];
-  /** How long each took from then, so that a late sender hides no waiting. Failures count too. */
+  /**
+   * Latency of each request, failed ones included. It counts from the scheduled send time, to avoid
+   * coordinated omission.
+   */
   readonly tookMs: number[];
-  /** The reason of each request that was refused or has failed. */
+  /** Error code or text of each refused or failed request, by request number. */
   readonly failures: Map<number, string>;
 }
 
-/** Latencies in milliseconds. */
+/** Latency percentiles in ms. */
 export interface Latency {
   readonly p50: number;
   readonly p99: number;
@@ -22,12 +28,12 @@ export interface Span {
   readonly toMs: number;
 }
 
-/** Returns a time that all threads can compare. */
+/** Returns a high-resolution time in ms since 1970, which is comparable across threads. */
 export function sharedNowMs(): number {
   return performance.timeOrigin + performance.now();
 }
 
-/** Runs `work`, and returns its result with the time that it took. */
+/** Runs `work`, and returns its result with its start, end and duration. */
 export async function timed<T>(
   work: () => T | Promise<T>,
 ): Promise<Span & { readonly result: T; readonly ms: number; readonly seconds: number }> {
@@ -38,8 +44,8 @@ export async function timed<T>(
 }
 
 /**
- * Returns the latencies of the requests that fell due within the spans. Taking all that overlap a
- * short span would favour the slow ones, whatever made them slow.
+ * Returns the latencies of the requests whose scheduled send time is within one of `spans`. Taking
+ * all that overlap a short span would bias the sample towards slow requests.
  */
 export function tookWithin({ dueMs, tookMs }: Timings, spans: readonly Span[]): number[] {
   return tookMs.filter((_, i) =>
@@ -47,7 +53,7 @@ export function tookWithin({ dueMs, tookMs }: Timings, spans: readonly Span[]): 
   );
 }
 
-/** Takes the quantiles of latencies in any order. They are 0 if there are none. */
+/** Returns the percentiles of unsorted latencies. They are 0 for an empty list. */
 export function latencyOf(tookMs: readonly number[]): Latency {
   const ascending = Float64Array.from(tookMs).sort();
   const at = (share: number): number =>
@@ -65,7 +71,7 @@ export function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value) / values.length;
 }
 
-/** Gives the standard error of the mean of two or more values. */
+/** Returns the standard error of the mean of two or more values. */
 export function standardError(values: readonly number[]): number {
   const average = mean(values);
   return Math.sqrt(mean(values.map((value) => (value - average) ** 2)) / (values.length - 1));

@@ -1,15 +1,18 @@
 export interface TurnOptions {
   readonly rounds: number;
-  /** Every second round runs backwards, so that a drift of the machine favours no case. */
+  /**
+   * Whether every second round runs the cases in reverse order, so that drift in the machine's
+   * speed favours none.
+   */
   readonly alternates?: boolean;
-  /** Is asked after each round but the last, and ends the rounds early with false. */
+  /** Called after each round except the last. Returning false skips the remaining rounds. */
   readonly goesOn?: () => boolean;
   readonly progress: (text: string) => void;
 }
 
 /**
- * Measures each case once a round, so that what else the machine does slows all of them alike.
- * Returns the results of each case by round. A case's name is shown as progress.
+ * Runs each case once per round, interleaved, so that other load on the machine slows all cases
+ * alike. Returns each case's results in round order. The cases' names are shown as progress.
  */
 export async function inTurns<Results extends Record<string, unknown>>(
   { rounds, alternates, goesOn, progress }: TurnOptions,

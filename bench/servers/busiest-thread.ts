@@ -19,16 +19,19 @@ import { CLOCK_FILE, slowClocks } from './slow-clock.ts';
 
 export interface ClusterShape {
   readonly units: number;
-  /** They are divided among three zones. */
+  /** Total number of servers, divided evenly among three zones. */
   readonly servers: number;
 }
 
 export interface Trial {
-  /** This share of transfers crosses units. Null stands for random pairs. */
+  /** Fraction of transfers that cross units. Null picks both accounts at random. */
   readonly crossings: number | null;
-  /** One server holds every unit. With three servers all do. */
+  /** Whether one server holds a replica of every unit. With only three servers, all do anyway. */
   readonly hasFullReplica: boolean;
-  /** Each zone of the first city has one client, with its servers in this form. Else each server has. */
+  /**
+   * If set, each of the main city's two zones has one client, which gets its zone's servers as a
+   * failover `list` or as a load-balanced `group`. By default each server has its own client.
+   */
   readonly addresses?: 'list' | 'group';
 }
 
@@ -41,19 +44,27 @@ interface Running extends ClusterShape {
 
 type Options = Omit<OnClusterOptions, 'units' | 'command'>;
 
-/** The most CPU time that any server's thread of each kind takes for a transfer of the cluster. */
+/**
+ * For each kind of thread, the highest CPU time on any one server, divided by all transfers of the
+ * cluster.
+ */
 export type Busiest = Pick<ThreadUsage, 'logicUs' | 'booksUs' | 'auditUs'>;
 
 const ACCOUNTS = 100_000;
-/** These three are for each server, so that all are equally warm and equally busy. */
+/** Warm-up transfers per server, so that clusters of all sizes are equally warm. */
 const WARM_UP_TRANSFERS = 18 * BATCH_MAX;
+/** Measured transfers per server. */
 const TRANSFERS = 6 * BATCH_MAX;
+/** Batches in flight per server. */
 const IN_FLIGHT = 2;
-/** A saturated server and its clients would keep about so many cores busy. */
+/** Approximate number of cores that a saturated server and its clients would use. */
 const CORES_PER_SERVER = 4;
-/** Asking costs the servers CPU time. */
+/** Interval between polls of the servers. It is long because polling costs them CPU time. */
 const LOOK_MS = 500;
-/** Many servers on one machine wait for its cores, which must move no leader and no client. */
+/**
+ * Long consensus timeouts. Many servers on one machine wait for its cores, and that must not move
+ * any leader.
+ */
 const CONSENSUS = {
   stallMs: 600_000,
   voteRefusalMs: 3_000,
@@ -63,8 +74,8 @@ const CONSENSUS = {
 const PATIENT = { silenceTimeoutMs: 120_000, stallTimeoutMs: 120_000, retryWindowMs: 300_000 };
 
 /**
- * Gives the times of each trial in each cluster. The clusters are loaded together, because the speed
- * of a machine drifts by more than their differences.
+ * Returns the busiest threads' CPU times, indexed by trial and then by cluster shape. All clusters
+ * are loaded at the same time, because a machine's speed drifts by more than they differ.
  */
 export function measureBusiest(
   options: Options,
@@ -80,7 +91,8 @@ export function measureBusiest(
       options.progress(`load ${times.length + 1} of ${trials.length}`);
       if (hasFullReplica !== (trials[times.length - 1]?.hasFullReplica ?? false)) {
         for (const running of all) await placeUnits(running, hasFullReplica);
-        // New replicas still build their audit logs, which must not be charged to the next load.
+        // New replicas are still building their audit logs, which must not be charged to the next
+        // load.
         await loadTogether(all, crossings, IN_FLIGHT * BATCH_MAX);
       }
       const callers = addresses ? all.map((one) => withZoneClients(one, addresses)) : all;
@@ -105,7 +117,7 @@ function onClusters<T>(
   const serversPerZone = Array<number>(3).fill(servers / 3);
   const more = { zones: 3, serversPerZone, overrides, metrics: true } as const;
   return onCluster({ ...options, dataDir, units, command }, more, async (cluster) => {
-    // Each client listens for the end of the cluster.
+    // Each client adds a listener for the cluster's shutdown.
     cluster.setMaxListeners(0);
     const clients = loneClientsOf(cluster, PATIENT);
     const pids = cluster.servers.map(({ pid }) => pid!);
@@ -155,7 +167,8 @@ async function loadTogether(
       });
       const before = usageOf(running);
       await loadCount(load, transfersEach * servers, IN_FLIGHT * servers);
-      // From here on the logic threads only keep time, while books and audit logs still catch up.
+      // From here on the logic threads only run timers, while the books and audit logs still catch
+      // up.
       return { running, before, loaded: usageOf(running) };
     }),
   );

@@ -5,7 +5,10 @@ export interface Curve {
   readonly name: string;
   readonly colour: string;
   readonly isDashed: boolean;
-  /** The bound is a multiple of that of one unit on three servers. */
+  /**
+   * The upper bound on throughput for each cluster size, as a multiple of the bound for one unit on
+   * three servers.
+   */
   readonly points: readonly { readonly servers: number; readonly bound: number }[];
 }
 
@@ -15,7 +18,7 @@ const TITLE = "Bound on the rate from the busiest thread's CPU time, as a multip
 const STYLE = `text { font: 13px sans-serif; fill: #333 } .paper { fill: #fff }
 .grid { stroke: #ddd } polyline { fill: none; stroke-width: 2 }`;
 
-/** Gives the text of an SVG file. */
+/** Returns an SVG file that plots the throughput bound against the number of servers. */
 export function growthChart(curves: readonly Curve[]): string {
   const all = curves.flatMap(({ points }) => points);
   const ticks = [...new Set(all.map(({ servers }) => servers))];

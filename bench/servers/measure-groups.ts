@@ -3,11 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { measureBusiest } from './busiest-thread.ts';
 
-// CPU time of the busiest logic thread of nine servers for each transfer, where clients stay with the
-// first server of their zone, and where they spread over all three:
+// Measures the CPU time per transfer of the busiest logic thread among nine servers, when clients
+// stick to the first server of their zone, and when they spread over all three:
 //   node bench/servers/measure-groups.ts
 
-/** In this order a steady drift of the machine favours neither form. */
+/**
+ * The trials' address forms, in ABBA order, so that a steady drift in the machine's speed favours
+ * neither.
+ */
 const FORMS = ['list', 'group', 'group', 'list'] as const;
 
 const dataDir = mkdtempSync(join(tmpdir(), 'evenkeel-measure-'));

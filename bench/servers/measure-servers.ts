@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { type ClusterShape, measureBusiest } from './busiest-thread.ts';
 import { type Curve, growthChart } from './growth-chart.ts';
 
-// CPU time of a cluster's busiest thread for each transfer, as the cluster grows. That thread bounds
-// the rate where each server has a machine of its own:
+// Measures the CPU time per transfer of a cluster's busiest thread, as the cluster grows. That
+// thread bounds the throughput when each server has its own machine:
 //   node bench/servers/measure-servers.ts [CHART.svg]
 
 const ONE_UNIT = { units: 1, servers: 3 };
@@ -34,7 +34,7 @@ const curves: Curve[] = [
 ];
 for (const [trial, { name: load, colour, hasFullReplica }] of TRIALS.entries()) {
   const name = hasFullReplica ? `${load}, full replica` : load;
-  // A full replica makes no difference on three servers, so both trials of a load measure the same.
+  // A full replica makes no difference on three servers, so average both trials of a load.
   const same = withSix.filter((_, other) => TRIALS[other]!.name === load);
   const oneUnit = same.reduce((sum, gains) => sum + gains[1]!, 0) / same.length;
   const gains = [1, withSix[trial]![0]!, withNine[trial]![0]!];
@@ -47,7 +47,10 @@ for (const [trial, { name: load, colour, hasFullReplica }] of TRIALS.entries()) 
 }
 if (process.argv[2] !== undefined) writeFileSync(process.argv[2], `${growthChart(curves)}\n`);
 
-/** Runs these clusters beside THREE, and gives for each trial how many times as much they carry. */
+/**
+ * Runs the clusters `others` beside the three-server cluster THREE. Returns, by trial and cluster,
+ * the throughput bound as a multiple of THREE's.
+ */
 async function measure(others: readonly ClusterShape[]): Promise<number[][]> {
   const shapes = [THREE, ...others];
   const dataDir = mkdtempSync(join(tmpdir(), 'evenkeel-measure-'));

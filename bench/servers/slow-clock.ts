@@ -1,16 +1,26 @@
-// Importing this file lets a bench slow the clocks and timers of the process's main thread. Servers
-// that share few cores then do as much between two heartbeats as on machines of their own.
+// Importing this file lets a benchmark slow down the clocks and timers of the process's main
+// thread. Servers that share a few cores then do as much work between two heartbeats as they would
+// on their own machines.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { isMainThread } from 'node:worker_threads';
 
-/** This variable names the file through which a bench tells its servers of a change. */
+/**
+ * Name of the environment variable that holds the path of the file through which a benchmark
+ * announces a new clock speed to its servers.
+ */
 export const CLOCK_FILE = 'BENCH_CLOCK_FILE';
-/** All processes change speed at one moment, which lies this far ahead, so that their clocks agree. */
+/**
+ * Lead time of a speed change. All processes switch at the same future moment, so that their clocks
+ * agree.
+ */
 const NOTICE_MS = 500;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** From the real time `fromMs` on, when it shows `shownMs`, the clock is `factor` times slower. */
+/**
+ * One segment of the slowed clock: at the real time `fromMs` it shows `shownMs`, and from then on
+ * it runs `factor` times slower than real time.
+ */
 interface Speed {
   readonly fromMs: number;
   readonly shownMs: number;
@@ -23,7 +33,10 @@ const { setTimeout: realTimeout, setInterval: realInterval } = globalThis;
 const speeds: Speed[] = [{ fromMs: 0, shownMs: 0, factor: 1 }];
 let lastMs = 0;
 
-/** Sets the speed of this process and of those servers, which must have imported this file. */
+/**
+ * Makes the clocks of this process and of the servers `pids` run `factor` times slower than real
+ * time. The servers must have imported this file.
+ */
 export async function slowClocks(pids: readonly number[], factor: number): Promise<void> {
   writeFileSync(process.env[CLOCK_FILE]!, `${timeOrigin + realNow() + NOTICE_MS} ${factor}`);
   readSpeed();
@@ -46,7 +59,10 @@ function shownAt(realMs: number): number {
   return shownMs + (realMs - fromMs) / factor;
 }
 
-/** A process that hears of a change late stands still until the others have caught up. */
+/**
+ * Replaces `performance.now`, and never goes backwards: a process that learns of a slowdown late
+ * stands still until the other clocks have caught up.
+ */
 function now(): number {
   lastMs = Math.max(lastMs, shownAt(realNow()));
   return lastMs;

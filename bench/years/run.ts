@@ -20,41 +20,53 @@ import { cpuSeconds } from '../usage.ts';
 
 export interface YearsOptions extends OnClusterOptions {
   readonly windows: number;
-  /** Each window has so many transfers. */
+  /** Transfers per window (one period of history, which is archived as a whole). */
   readonly transfers: number;
   readonly accounts: number;
-  /** This command runs `evenkeel`. */
+  /** Program and leading arguments that run the `evenkeel` command. */
   readonly evenkeel: readonly string[];
 }
 
-/** These are taken once all windows before this one are archived and deleted. */
+/**
+ * Disk use and recovery costs after one window (period of history), measured once all earlier
+ * windows are archived and deleted.
+ */
 export interface WindowFigures {
   readonly window: number;
-  /** The books and audit logs of one server take this much, with their free pages. */
+  /** Size of one server's books and audit logs, including free pages. */
   readonly disk_mb: number;
   readonly new_replica: Cost;
   readonly verify_books: Cost;
   readonly restore: Cost;
 }
 
-/** The `--json` line holds exactly this. */
+/** Result of `bench years`, as `--json` prints it. */
 export interface YearsReport {
   readonly transfers: number;
   readonly accounts: number;
   readonly windows: readonly WindowFigures[];
-  /** An auditor's verifier has said this of a transfer of the first window, from the archive. */
+  /**
+   * The last line that the auditor's verifier printed for the proof of the very first transfer,
+   * which was made from the archive.
+   */
   readonly first_transfer: string;
 }
 
-/** Ids are retired a day behind the horizon, so the transfers get ids of the day before. */
+/**
+ * One day in the time bits of a transfer id. The transfers' ids are backdated by it, because
+ * archiving retires (forgets) only ids that are a day older than its horizon.
+ */
 const ID_DAY = 86_400_000n << 80n;
 const IN_FLIGHT = 4;
 
-/** Books window after window on real servers, archives each after the next, and times recoveries. */
+/**
+ * Shows that archiving keeps disk use and recovery time bounded: books several windows of transfers
+ * on real servers, archives each after the next, and times recoveries.
+ */
 export function benchYears(options: YearsOptions): Promise<YearsReport> {
   const dataDir = join(options.dataDir, 'cluster');
   mkdirSync(dataDir);
-  // After years the log no longer reaches back to the beginning.
+  // Keep little log, as after years, when it no longer reaches back to the beginning.
   const overrides = {
     archive: { minimumDays: 0 },
     audit: NO_TIMED_SEALS,
@@ -94,7 +106,7 @@ class Years {
     this.#servers = ['--servers', cluster.addresses.join()];
   }
 
-  /** Books a window, backs it up, and gives the time of its end. */
+  /** Books one window of transfers, backs it up, and returns its end time in ISO format. */
   async book(): Promise<string> {
     let left = this.#options.transfers;
     await closedLoop(
@@ -163,7 +175,10 @@ class Years {
     return stdout.trim().split('\n').at(-1)!;
   }
 
-  /** Times an empty server until it has all units and signed checkpoints of them, and removes it. */
+  /**
+   * Adds an empty server, and measures its cost until it has all units and signed audit checkpoints
+   * of them. Then removes it.
+   */
   async #addServer(): Promise<Cost> {
     const cluster = this.#cluster;
     const { result: server, seconds } = await timed(async () => {
@@ -189,7 +204,10 @@ class Years {
   }
 }
 
-/** The WAL is left out: it has a limit of its own, and would only blur small books. */
+/**
+ * Returns the size of an SQLite file including free pages. The WAL is left out: it is bounded, and
+ * would distort the size of small books.
+ */
 function bytesOf(file: string): number {
   const database = openToRead(file);
   const { usedBytes, freeBytes } = pagesOf(database);

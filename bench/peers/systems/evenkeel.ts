@@ -35,11 +35,11 @@ export const transferOf: Shape<NewTransfer> = (
 export interface EvenkeelOptions
   extends Pick<LocalClusterOptions, 'units' | 'spareUnits' | 'command'> {
   readonly name: string;
-  /** Single transfers may share a message. */
+  /** Whether the client may coalesce concurrent single transfers into one message. */
   readonly bundles: boolean;
 }
 
-/** Starts servers as `up` does, but without the emulated distance between zones. */
+/** Starts an Evenkeel cluster as `evenkeel up` does, but without emulated latency between zones. */
 export async function startEvenkeel(
   site: Site,
   { name, units, spareUnits = 0, command, bundles }: EvenkeelOptions,
@@ -65,7 +65,7 @@ export async function startEvenkeel(
     .filter(({ zone }) => topology.zones.some((of) => of.name === zone && of.leaderWeight > 0))
     .map(({ id }) => id);
   const lines = cluster.servers[0]!.plan.config.tls === undefined ? 'plaintext' : 'TLS';
-  // The client passes this field on without a type. Release 0.1.0 lacks it.
+  // The client passes this field through untyped. Release 0.1.0 does not send it.
   const { program } = topology as { readonly program?: { readonly version: string } };
   const pids = cluster.servers.map(({ pid }) => pid!);
   return {
@@ -92,7 +92,10 @@ export async function startEvenkeel(
   };
 }
 
-/** Servers that were paused may elect anew, which must be over before anything is measured. */
+/**
+ * Whether all servers are healthy, and the units' leaders are evenly spread over `leaderIds`.
+ * Servers that were paused may hold elections, which must be over before measuring.
+ */
 async function areLeadersSpread(
   views: Views,
   leaderIds: readonly number[],

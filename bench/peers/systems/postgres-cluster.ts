@@ -27,7 +27,10 @@ wal_sender_timeout = 0
 wal_receiver_timeout = 0
 `;
 
-/** Finds the folder of PostgreSQL's programs: on the PATH, or else Debian's newest. */
+/**
+ * Returns the folder of PostgreSQL's programs: from PATH, or else Debian's newest version.
+ * Undefined if it is not installed.
+ */
 export function postgresFolder(): string | undefined {
   const versions = existsSync(DEBIAN_FOLDER) ? readdirSync(DEBIAN_FOLDER) : [];
   const debian = versions
@@ -38,7 +41,10 @@ export function postgresFolder(): string | undefined {
   );
 }
 
-/** Makes a primary and its standbys in the site's folder, and waits until all take connections. */
+/**
+ * Creates and starts a PostgreSQL primary and its standbys in the site's folder, and waits until
+ * all accept connections.
+ */
 export async function startCluster(bin: string, site: Site) {
   const password = randomUUID();
   const passwordFile = join(site.folder, 'password');
@@ -94,8 +100,8 @@ export async function startCluster(bin: string, site: Site) {
 }
 
 /**
- * PostgreSQL doesn't run as root, so root gives the folder to `nobody`. Returns the words that run
- * a command as the folder's owner.
+ * PostgreSQL refuses to run as root, so as root this gives the folder to `nobody`. Returns the
+ * command prefix that runs a program as the folder's owner.
  */
 async function handOver(folder: string): Promise<string[]> {
   if (process.getuid?.() !== 0) return [];

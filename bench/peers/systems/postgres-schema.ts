@@ -1,7 +1,8 @@
 /**
- * Both functions book an id once, and tell how many transfers were new. Each locks as late as it
- * can, and in one order, so that no two of its calls wait for each other. The updates
- * prove that the accounts exist, which foreign keys would look up and lock a second time.
+ * The PostgreSQL ledger that `bench peers` measures. `book_row` and `book_set` are idempotent by
+ * id, and return the number of new transfers. Each locks as late as possible and in a fixed order,
+ * so that its calls cannot deadlock. The updates prove that the accounts exist; foreign keys would
+ * look them up and lock them a second time.
  */
 export const SCHEMA = `
 CREATE TABLE accounts (

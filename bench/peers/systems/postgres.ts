@@ -10,7 +10,10 @@ import { clientPackage, outputOf } from './programs.ts';
 import { gathering, type Row, rowOf } from './rows.ts';
 import { type Session, type Start, WAIT_MS_MAX } from './system.ts';
 
-/** Many connections share a sync of the log, but on one hot row they only hinder each other. */
+/**
+ * The two ways of booking that are measured, with their connection and in-flight limits. Many
+ * connections share a WAL sync (group commit), but on one hot row they only contend.
+ */
 const WAYS = {
   'set-based': { connections: 3, inFlightMax: { batches: 3 } },
   'row by row': { connections: 32, inFlightMax: { batches: 0, callers: 32, hot: 4 } },
@@ -20,7 +23,10 @@ type Way = keyof typeof WAYS;
 
 const CHECK_VIOLATION = '23514';
 
-/** Checks that PostgreSQL and its client are there. Each way to book gets servers of its own. */
+/**
+ * Checks that PostgreSQL and its client package are installed. Returns a function for each booking
+ * mode that starts separate servers for it.
+ */
 export async function findPostgres(): Promise<Start[]> {
   const bin = postgresFolder();
   if (bin === undefined) {
@@ -105,7 +111,10 @@ function sessionOf(way: Way, primary: Pool, standbys: readonly Pool[]): Session 
   };
 }
 
-/** Calls a function of the schema by a prepared statement: one transaction in one round trip. */
+/**
+ * Calls the SQL function `name` as a prepared statement: one transaction in one round trip. Returns
+ * the number of transfers booked, or 0 if a check constraint fails, as on an overdraft.
+ */
 async function book(pool: Pool, name: string, values: unknown[]): Promise<number> {
   const text = `SELECT ${name}(${LEDGER}, $1, $2, $3, $4, $5) AS booked`;
   try {

@@ -5,7 +5,10 @@ import { SupervisedChild } from '../../../live/cluster/supervised-child.ts';
 import { serverExited } from '../../server-exit.ts';
 import type { Site } from './system.ts';
 
-/** Runs a program to its end, or until `signal` is aborted, and gives its output. */
+/**
+ * Runs a program to completion and returns its trimmed stdout. Rejects if it fails or `signal` is
+ * aborted.
+ */
 export async function outputOf(
   [file, ...args]: readonly string[],
   signal?: AbortSignal,
@@ -13,7 +16,10 @@ export async function outputOf(
   return (await promisify(execFile)(file!, args, { cwd: '/', signal })).stdout.trim();
 }
 
-/** Starts a peer's server, which `stopSignal` ends with the bench, and gives its process id. */
+/**
+ * Starts the server process of a compared system, and returns its pid. It gets `stopSignal` when
+ * the benchmark ends; an earlier exit fails the benchmark.
+ */
 export function serve(
   site: Site,
   name: string,
@@ -37,7 +43,10 @@ export function logFileOf(site: Site, name: string): string {
   return join(site.folder, `${name}.log`);
 }
 
-/** Waits for the import of a peer's client, on which the installed package doesn't depend. */
+/**
+ * Awaits the import of a compared system's client package, which is no dependency of Evenkeel. If
+ * it is missing, throws an error that says how to install it.
+ */
 export async function clientPackage<T>(loading: Promise<T>, name: string): Promise<T> {
   try {
     return await loading;

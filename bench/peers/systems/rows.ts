@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BATCH, type Shape } from '../workload.ts';
 
-/** SQL takes a transfer in this form. */
+/** A transfer as the parameters of an SQL statement. */
 export type Row = readonly [
   idHex: string,
   debitId: bigint,
@@ -19,8 +19,9 @@ export const rowOf: Shape<Row> = (id, debitId, creditId, amount, reference) => [
 ];
 
 /**
- * Gathers the rows of many callers into one transaction while the one before is under way, as the
- * ledgers' clients do. A caller gets 1 if all rows of the transaction were booked, or else 0.
+ * Returns a function that batches concurrent callers' rows into one transaction while the previous
+ * one runs, as the ledgers' clients do. A caller gets 1 if all rows of its transaction were booked,
+ * or else 0.
  */
 export function gathering(
   book: (rows: readonly Row[]) => number | Promise<number>,

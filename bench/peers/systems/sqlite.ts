@@ -34,7 +34,7 @@ CREATE INDEX by_debit ON transfers (debit_id);
 CREATE INDEX by_credit ON transfers (credit_id);
 CREATE INDEX by_reference ON transfers (reference) WHERE reference <> 0;`;
 
-/** Opens SQLite as a library of the bench's own process. */
+/** Opens an SQLite ledger inside the benchmark's own process. */
 export const startSqlite: Start = (site) => {
   const file = join(site.folder, 'ledger.sqlite');
   const db = new Database(file);
@@ -70,7 +70,7 @@ function sessionOf(db: Database.Database): Session {
       return Promise.resolve();
     },
     async bookBatch(draw, count) {
-      await nextTurn(); // Without a turn of the event loop nobody would hear Ctrl-C.
+      await nextTurn(); // Yield to the event loop, or Ctrl-C would go unnoticed.
       return book(drawMany(draw, rowOf, count));
     },
     bookOne: (draw) => gather(draw(rowOf)),
@@ -84,7 +84,10 @@ function sessionOf(db: Database.Database): Session {
   };
 }
 
-/** Prepares the transaction that books rows, and tells how many of them were new. */
+/**
+ * Returns a function that books rows in one transaction. It returns the number of new rows, or 0 if
+ * a check constraint fails, as on an overdraft.
+ */
 function bookingIn(db: Database.Database): (rows: readonly Row[]) => number {
   const insert = db.prepare(
     'INSERT INTO transfers VALUES (NULL, unhex(?), ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING',

@@ -1,58 +1,73 @@
 import type { ThreadUsage } from '../../threads.ts';
 import type { Draw, Sums, Workload } from '../workload.ts';
 
-/** Describes a ledger whose servers run. */
+/** A running ledger that `bench peers` measures: Evenkeel, TigerBeetle, PostgreSQL or SQLite. */
 export interface System {
   readonly name: string;
   readonly version: string;
-  /** Says what has happened to a transfer by the time it is answered. */
+  /** Text for the report: how durable a transfer is when it is acknowledged. */
   readonly durable: string;
-  /** Says what work is left after the answers, and what `settle` does about it. */
+  /**
+   * Text for the report: which work the system defers until after its responses, and how `settle`
+   * waits for it.
+   */
   readonly deferred: string;
-  /** More requests in flight would only wait. A workload with 0 is not for this system. */
+  /**
+   * Cap on requests in flight for each workload, beyond which they would only queue. 0 skips the
+   * workload for this system.
+   */
   readonly inFlightMax?: Partial<Record<Workload, number>>;
-  /** The servers' processes without their children. A library has none. */
+  /** Process ids of the servers, without their children. Empty for an embedded library. */
   readonly pids: readonly number[];
-  /** Takes a seal, which Evenkeel alone has. */
+  /** Takes an epoch seal (balance snapshot). Only Evenkeel has this. */
   seal?(): Promise<void>;
   threadUsage?(): ThreadUsage;
-  /** Gives the bytes of all replicas. Only their growth counts. */
+  /** Returns the bytes on disk of all replicas. Only the growth is reported. */
   diskBytes(): number;
-  /** Clients live for one turn, so that their timers and threads cost the others nothing. */
+  /**
+   * Connects new clients. They last for one round, so that their timers and threads don't slow the
+   * other systems.
+   */
   connect(): Promise<Session>;
 }
 
 export interface Session {
-  /** The debits of an account with a limit must not exceed its credits. */
+  /** Creates accounts. With `hasLimit`, their debits must not exceed their credits. */
   createAccounts(ids: readonly bigint[], hasLimit: boolean): Promise<void>;
-  /** Books so many transfers in one request, and tells how many were accepted. */
+  /** Books `count` generated transfers in one request, and returns how many were accepted. */
   bookBatch(draw: Draw, count: number, caller: number): Promise<number>;
-  /** Books one transfer, and gives 1 if it was accepted, or else 0. */
+  /** Books one generated transfer, and returns 1 if it was accepted, or else 0. */
   bookOne(draw: Draw, caller: number): Promise<number>;
-  /** Comes back when the work that was put off until after the answers is done. */
+  /** Resolves when the work that the system deferred until after its responses is done. */
   settle(): Promise<void>;
   sums(ids: readonly bigint[]): Promise<Sums[]>;
-  /** Counts the stored transfers of an account. */
+  /** Returns the number of stored transfers of an account. */
   statementLength(id: bigint): Promise<number>;
   close(): void | Promise<void>;
 }
 
-/** A system gets this to start its servers. */
+/** The folder, settings and lifecycle hooks with which one compared system starts its servers. */
 export interface Site {
-  /** The folder is empty and the system's own. */
+  /** An empty folder for this system alone. */
   readonly folder: string;
   readonly replicas: 1 | 3;
-  /** This replaces the number of clients that Evenkeel and TigerBeetle are driven with. */
+  /**
+   * Overrides the number of clients that drive Evenkeel and TigerBeetle. Undefined uses each
+   * system's default.
+   */
   readonly clients: number | undefined;
-  /** Registers what ends a server. The last one registered runs first. */
+  /** Registers a cleanup function, such as one that stops a server. They run in reverse order. */
   readonly defer: (stop: () => unknown) => void;
-  /** Ends the bench, for clients would wait for a dead server without end. */
+  /**
+   * Aborts the benchmark with `error`. Call it when a server dies, because clients would wait for
+   * ever.
+   */
   readonly fail: (error: Error) => void;
-  /** No server may be started once this is aborted. */
+  /** Aborted when the benchmark ends. No server may be started after that. */
   readonly signal: AbortSignal;
 }
 
 export type Start = (site: Site) => Promise<System>;
 
-/** No start, and no work that was put off, may take longer. */
+/** Timeout for a compared system to start, or to finish its deferred work. */
 export const WAIT_MS_MAX = 180_000;

@@ -12,12 +12,21 @@ import { type Session, type Start, WAIT_MS_MAX } from './system.ts';
 
 const VERSION_MIN = '0.17.5';
 
-/** A client has one request in flight, so it takes several to fill the primary's pipeline. */
+/**
+ * Clients for the batch workload. Each has only one request in flight, so it takes several to fill
+ * the primary's pipeline.
+ */
 const BATCH_CLIENTS = 4;
-/** Callers share a client, which gathers their transfers while it waits for an answer. */
+/**
+ * Clients for single transfers. All callers share one, which batches their transfers while it waits
+ * for a response.
+ */
 const CALLER_CLIENTS = 1;
 
-/** Each request, a read too, moves compaction on. A round of 32 stores what the last one took. */
+/**
+ * Number of small reads that finish TigerBeetle's pending compaction. Every request, even a read,
+ * advances it, and each cycle of 32 stores what the previous cycle received.
+ */
 const SETTLING_REQUESTS = 64;
 
 const NO_USER_DATA = { user_data_128: 0n, user_data_64: 0n, user_data_32: 0 };
@@ -50,9 +59,10 @@ const shape: Shape<TigerBeetle.Transfer> = (id, debitId, creditId, amount, refer
 });
 
 /**
- * Checks that the server at `path` and the client are there, and starts nothing yet. If all runs
- * are alike, each inherits as much compaction as it leaves, as under lasting load. If they differ,
- * each must finish its own, or callers would pay for batches.
+ * Checks that the TigerBeetle server at `path` and its client are installed, and returns a function
+ * that starts a cluster. If all runs have the same workload (`areRunsAlike`), each inherits as much
+ * compaction as it leaves, as under steady load. Otherwise each run must finish its own, or single
+ * transfers would pay for batches.
  */
 export async function findTigerBeetle(
   path: string,
@@ -82,7 +92,7 @@ export async function findTigerBeetle(
     const start = [program, 'start', `--addresses=${addresses.join()}`];
     const names = files.map((_, i) => `tigerbeetle-${i}`);
     const pids = names.map((name, i) => serve(site, name, [...start, files[i]!], 'SIGKILL'));
-    // A client that comes too early fills the terminal with warnings.
+    // A client that connects too early floods the terminal with warnings.
     await until('TigerBeetle to listen', WAIT_MS_MAX, () => {
       site.signal.throwIfAborted();
       return names.every((name) => readFileSync(logFileOf(site, name)).includes('listening on'));
