@@ -11,24 +11,31 @@ import {
 } from '../../client/index.ts';
 
 const CLOSING = 600;
-/** `evenkeel account overdraft` books a transfer with this code on the account of each limit that it sets. */
+/**
+ * Transfer code that `evenkeel account overdraft` books on the limit account of each overdraft that
+ * it sets.
+ */
 const OVERDRAFT_ORDER = 50;
 
 export interface Closing {
-  /** An account whose credits exceed its debits, or equal them. */
+  /** The account to close. Its credits must be at least its debits. */
   readonly account: bigint;
-  /** The account that gets the money. It may be in any unit. */
+  /** The account that receives the remaining balance. It may be in any unit. */
   readonly successor: bigint;
   readonly ledger: number;
-  /** Two from `id()`, kept for every retry and for `reopen`. A refused closing needs new ones. */
+  /**
+   * Two ids from `id()`. Keep them for every retry and for `reopen`. After a refusal, use new ones.
+   */
   readonly ids: readonly [sweep: bigint, closing: bigint];
 }
 
 /**
- * Moves the whole balance to the successor and closes the account, both or neither. A payment that
- * arrives meanwhile is either swept along or refused. Money that pending transfers have reserved
- * stays in the account, so post or void them first. An overdraft limit goes back to the bank, which
- * fails while any of it is used. The caller must be a reader of the limit's account.
+ * Atomically moves the whole balance to the successor and closes the account. Returns false if that
+ * is refused.
+ * - A payment that arrives meanwhile is either swept along or refused.
+ * - Money that pending transfers have reserved stays in the account, so post or void them first.
+ * - An overdraft limit is returned to the bank, which fails while any of it is used. The caller
+ *   must be allowed to read the limit account.
  */
 export async function sweepAndClose(client: EvenkeelClient, closing: Closing): Promise<boolean> {
   const { account, successor, ledger, ids } = closing;
@@ -51,7 +58,10 @@ export async function sweepAndClose(client: EvenkeelClient, closing: Closing): P
   return isChainDone(await client.createTransfers(all));
 }
 
-/** Opens the account again, without its money. `reopenId` from `id()`, kept for every retry. */
+/**
+ * Reopens a closed account. The swept money stays with the successor. Take `reopenId` from `id()`,
+ * and keep it for every retry.
+ */
 export function reopen(
   client: EvenkeelClient,
   { account, successor, ids }: Closing,

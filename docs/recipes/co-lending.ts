@@ -10,17 +10,25 @@ const PAYOUT = 509;
 const REPAYMENT = 510;
 const INTEREST = 511;
 
-/** Each lender keeps its share of the loan in its own ledger. All have the same currency and scale. */
+/**
+ * One lender of a shared loan, which keeps its part in its own ledger. All lenders' ledgers must
+ * have the same currency and scale.
+ */
 export interface Lender {
   readonly ledger: number;
-  /** The share of the whole, in parts of the sum of all: 80 and 20, or 2 and 1. */
+  /**
+   * The lender's weight, relative to the sum over all lenders: for example 80 and 20, or 2 and 1.
+   */
   readonly share: bigint;
-  /** What the borrower owes this lender. Create it with `creditsMustNotExceedDebits`. */
+  /**
+   * The account of what the borrower owes this lender. Create it with `creditsMustNotExceedDebits`.
+   */
   readonly principalAccount: bigint;
   readonly incomeAccount: bigint;
   /**
-   * No transfer crosses ledgers, so a lender outside the borrower's ledger has an account in each.
-   * Their balances are always opposite, and say what the two institutions have to pay each other.
+   * A pair of settlement accounts, for a lender outside the borrower's ledger, because no transfer
+   * crosses ledgers. Their balances are always opposite, and show what the two institutions owe
+   * each other.
    */
   readonly settlement?: { readonly inBorrowersLedger: bigint; readonly inOwnLedger: bigint };
 }
@@ -33,9 +41,8 @@ export interface SharedLoan {
 }
 
 /**
- * Cuts an amount into shares to the minor unit: nothing is left over and nothing made up. What does
- * not divide goes one unit each to those who were cut short most, the first of equals first, so
- * that the same repayment is always split the same.
+ * Splits an amount in proportion to `shares`, so that the parts add up exactly (largest remainder
+ * method). Ties go to the earlier share, so the same amount is always split the same way.
  */
 export function split(amount: bigint, shares: readonly bigint[]): bigint[] {
   const whole = shares.reduce((sum, share) => sum + share, 0n);
@@ -55,7 +62,7 @@ export function split(amount: bigint, shares: readonly bigint[]): bigint[] {
   return parts;
 }
 
-/** Gives the transfers by which each lender pays its share of the amount to the borrower. */
+/** Returns the transfers by which each lender pays its share of `amount` to the borrower. */
 export function payoutOf(loan: SharedLoan, amount: bigint): NewTransfer[] {
   const parts = split(amount, sharesOf(loan));
   return loan.lenders.flatMap((lender, i) =>
@@ -68,8 +75,9 @@ export function payoutOf(loan: SharedLoan, amount: bigint): NewTransfer[] {
 }
 
 /**
- * Gives the transfers of a repayment. Interest is split by the shares. Principal is split by what
- * each lender is still owed, so that rounding never adds up and the last repayment clears them all.
+ * Returns the transfers of a repayment. Interest is split by the lenders' shares. Principal is
+ * split by what each lender is still owed, so that rounding errors never accumulate and the last
+ * repayment clears all debts.
  */
 export async function repaymentOf(
   client: EvenkeelClient,
@@ -91,8 +99,9 @@ export async function repaymentOf(
 }
 
 /**
- * Books a payout or repayment in all ledgers, or in none. The caller must be a writer of them all.
- * Store the transfers first, and pass the same for every retry. If they were refused, make new ones.
+ * Books a payout or repayment atomically in all its ledgers, and returns false if it is refused.
+ * The caller must be a writer of each ledger. Store the transfers first, and pass the same ones for
+ * every retry. After a refusal, create new ones.
  */
 export async function book(client: EvenkeelClient, transfers: NewTransfer[]): Promise<boolean> {
   return isChainDone(await client.createTransfers(chain(transfers)));
@@ -102,7 +111,10 @@ function sharesOf({ lenders }: SharedLoan): bigint[] {
   return lenders.map(({ share }) => share);
 }
 
-/** Moves an amount from the borrower to an account of the lender. */
+/**
+ * Returns the transfers that move `amount` from the borrower to the lender's `account`, through the
+ * settlement accounts if there are any.
+ */
 function toLender(
   loan: SharedLoan,
   { ledger, settlement }: Lender,

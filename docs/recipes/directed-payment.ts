@@ -12,26 +12,29 @@ export interface Purpose {
   readonly from: bigint;
   readonly ledger: number;
   /**
-   * Who may receive it, and how much at most. Ids from `id()`, kept for every retry: each grant is
-   * reserved once.
+   * Who may receive money, and the maximum for each. Take the ids from `id()` and keep them for
+   * every retry, so that each grant is reserved once.
    */
   readonly payees: readonly {
     readonly id: bigint;
     readonly account: bigint;
     readonly amount: bigint;
   }[];
-  /** At least 1. Then what was not paid is the payer's again, without anybody's doing. */
+  /**
+   * How long the grants last, at least 1. After that, unpaid money returns to the payer
+   * automatically.
+   */
   readonly seconds: number;
 }
 
 /**
- * Money that only these payees can receive: a subsidy for a school and a clinic, say. It is
- * reserved for each of them, and the ledger lets a reservation go to nobody else than its own
- * credit account. Gives the grants that were reserved: others had no cover.
+ * Sets money aside that only the given payees can receive, such as a subsidy for a school and a
+ * clinic. Each grant is a pending transfer, which can be posted only to its own credit account.
+ * Returns the grants that were reserved, without those that were refused, as for lack of funds.
  */
 export async function direct(client: EvenkeelClient, purpose: Purpose): Promise<NewTransfer[]> {
   const { from, ledger, payees, seconds } = purpose;
-  // To the ledger no time-out means for ever.
+  // To the ledger, a timeout of 0 means never.
   if (!(seconds >= 1)) throw new RangeError(`seconds: ${seconds}, at least 1`);
   const grants = payees.map(({ id, account, amount }) =>
     pending(
@@ -44,8 +47,8 @@ export async function direct(client: EvenkeelClient, purpose: Purpose): Promise<
 }
 
 /**
- * Pays out of a grant, once; what is left of it returns to the payer at the same moment. `payOutId`
- * as the grants' ids.
+ * Pays `amount` out of a grant, which can be done only once: the rest returns to the payer at the
+ * same moment. Take `payOutId` from `id()`, and keep it for every retry.
  */
 export function payOut(
   client: EvenkeelClient,

@@ -8,39 +8,46 @@ import {
   unitOfAccount,
 } from '../../client/index.ts';
 
-/** The codes in your charts for the bridge accounts, and for what the old core has booked. */
+/**
+ * Code of the bridge accounts, the counterparts of all mirrored postings, in your chart of
+ * accounts.
+ */
 export const BRIDGE = 9_900;
+/** Transfer code for postings that are mirrored from the old core banking system. */
 export const POSTING = 9_901;
 
 export interface OldAccount {
-  /** The account's number in the old core, from 1 on and below 2^63. */
+  /** The account's number in the old core banking system, from 1 to 2^63 - 1. */
   readonly number: bigint;
   readonly code: number;
   readonly openedAt: Date;
 }
 
-/** One line of the old core's journal: a booking has one for each of its accounts. */
+/**
+ * One line of the old core banking system's journal. A booking has one line for each of its
+ * accounts.
+ */
 export interface Posting {
-  /** The line's number in the journal, below 2^64. It is never used again. */
+  /** The line's unique number in the journal, below 2^64. */
   readonly number: bigint;
   readonly account: bigint;
-  /** A credit is positive, and a debit negative. */
+  /** Amount in minor units: positive for a credit, negative for a debit. */
   readonly amount: bigint;
   readonly bookedAt: Date;
-  /** The business day for which it counts, such as 20260131. */
+  /** The posting's business day, such as 20260131. */
   readonly day: number;
 }
 
-/** Both numbers are included. */
+/** A range of account numbers, including both ends. */
 export type Range = readonly [first: bigint, last: bigint];
 
-/** Your way to post to the old core. Posting the same reference again must book nothing. */
+/** Your adapter for posting to the old core banking system. It must be idempotent by reference. */
 export interface OldCore {
   post(reference: bigint, account: bigint, amount: bigint): Promise<'booked' | 'refused'>;
 }
 
 export interface Payment {
-  /** Choose it with `id()`, and keep it for every retry. */
+  /** The payment's id. Take it from `id()`, and keep it for every retry. */
   readonly id: bigint;
   readonly from: bigint;
   readonly to: bigint;
@@ -51,28 +58,35 @@ export interface Payment {
 
 const EVENTS_AT_ONCE = 8_190;
 const NS_PER_MS = 1_000_000n;
-/** No date is earlier than this. */
+/** The earliest date that JavaScript can represent. */
 const EARLIEST = new Date(-8.64e15);
 
-/** The number is the party of the id, so that accounts spread over all units. */
+/**
+ * Returns the ledger's account id for an old account number. The number becomes the party (the high
+ * 64 bits), so that accounts are spread over all units.
+ */
 export function idOf(number: bigint): bigint {
   return (number << 64n) | 1n;
 }
 
 /**
- * Brings one ledger over from an old core. Each posting is booked against a bridge account in its
- * own unit. So nothing crosses between units, which would slow the import and could overtake it.
- * Every call may be made again after a crash, with the same input from its beginning.
+ * Migrates one ledger from an old core banking system, while both run side by side. Each posting is
+ * booked against a bridge account in its own unit. That avoids cross-unit transfers, which would
+ * slow the import and could overtake it. After a crash, every call can be repeated with the same
+ * input, from its beginning.
  */
 export class DualRun {
   readonly #client: EvenkeelClient;
   readonly #ledger: number;
   readonly #units: Topology['units'];
-  /** The ids of the bridge accounts, by unit. */
+  /** Id of each unit's bridge account. */
   readonly #bridges = new Map<number, bigint>();
   readonly #moved: readonly Range[];
 
-  /** `units` are those of `topology()`. `moved` are the accounts that the old core has given up. */
+  /**
+   * Pass the `units` of `topology()`. `moved` lists the account numbers that the old core has
+   * handed over.
+   */
   constructor(
     client: EvenkeelClient,
     { ledger, units, moved }: { ledger: number; units: Topology['units']; moved: readonly Range[] },
@@ -81,7 +95,8 @@ export class DualRun {
     this.#ledger = ledger;
     this.#units = units;
     this.#moved = moved;
-    // Parties from 2^63 on are no old numbers. The first that falls into a unit has its bridge.
+    // Parties from 2^63 on are not old account numbers. Each unit's bridge takes the first that
+    // hashes to it.
     for (let party = 2n ** 63n; this.#bridges.size < units.length; party += 1n) {
       const id = (party << 64n) | BigInt(ledger);
       const unit = unitOfAccount(units, id);
@@ -89,7 +104,7 @@ export class DualRun {
     }
   }
 
-  /** Imports all accounts, which come in the order of their opening, and the bridges before them. */
+  /** Imports the bridge accounts and then all `accounts`, which must be sorted by opening time. */
   async importAccounts(accounts: AsyncIterable<OldAccount> | Iterable<OldAccount>): Promise<void> {
     const imported = { ledger: this.#ledger, flags: AccountFlag.imported };
     const stamp = stamper(0n);
@@ -108,9 +123,9 @@ export class DualRun {
     }
   }
 
-  /** Imports the journal under its own times. It comes in their order. */
+  /** Imports the journal with its original timestamps. The postings must be sorted by time. */
   async importPostings(postings: AsyncIterable<Posting> | Iterable<Posting>): Promise<void> {
-    // Half a millisecond puts a posting behind an account that was opened at the same time.
+    // The extra half millisecond puts a posting after an account that was opened at the same time.
     const stamp = stamper(NS_PER_MS / 2n);
     for await (const batch of batches(postings)) {
       await this.#book(
@@ -123,7 +138,10 @@ export class DualRun {
     }
   }
 
-  /** Repeats what the old core has done since the import. What was mirrored before may come again. */
+  /**
+   * Mirrors the accounts and postings that the old core has added since the import. Repeats are
+   * harmless.
+   */
   async mirror(accounts: readonly OldAccount[], postings: readonly Posting[]): Promise<void> {
     const stray = postings.find(({ account }) => this.#isMoved(account));
     if (stray !== undefined)
@@ -135,8 +153,9 @@ export class DualRun {
   }
 
   /**
-   * Books each side of a payment where its account is at home, the debit first. Gives false if the
-   * debit was refused. If the credit is refused this throws, and the money waits on the bridge.
+   * Books each side of a payment in the system that owns its account, the debit first. Returns
+   * false if the debit is refused. Throws if the credit is refused, which leaves the money on the
+   * bridge account.
    */
   async pay(payment: Payment, oldCore: OldCore): Promise<boolean> {
     const { id, from, to, amount, code, day } = payment;
@@ -152,7 +171,8 @@ export class DualRun {
       });
       return ok;
     };
-    // The second call of `inLedger` for one payment finds its transfer, and books nothing.
+    // If both accounts have moved, the second call of `inLedger` finds the same transfer, and books
+    // nothing.
     const book = async (account: bigint, change: bigint) =>
       this.#isMoved(account) ? inLedger() : (await oldCore.post(id, account, change)) === 'booked';
     if (!(await book(from, -amount))) return false;
@@ -175,7 +195,7 @@ export class DualRun {
   #transfer({ number, account, amount, day }: Posting): NewTransfer {
     const [own, bridge] = [idOf(account), this.#bridgeOf(account)];
     return {
-      // The id follows from the journal, so that no line is booked twice.
+      // The id is derived from the journal line, so that no line is booked twice.
       id: (BigInt(this.#ledger) << 64n) | number,
       debitAccountId: amount < 0n ? own : bridge,
       creditAccountId: amount < 0n ? bridge : own,
@@ -201,8 +221,8 @@ export class DualRun {
 }
 
 /**
- * Turns times that may repeat into timestamps that rise, as the ledger wants them. Its time begins
- * in 1970, and so does everything that is older.
+ * Returns a function that turns sorted times, which may repeat, into the strictly increasing
+ * timestamps that the ledger requires. Times before 1970 are clamped to 1970.
  */
 function stamper(offsetNs: bigint): (what: string, time: Date) => bigint {
   let [before, last] = [EARLIEST, 0n];

@@ -9,11 +9,12 @@ import {
 } from '../../client/index.ts';
 
 /**
- * A card payment: the shop reserves the whole order, and later takes what it has shipped. The rest
- * is free again at once. Keep the order with its id, from `id()`, before you ask: sent again it
- * reserves nothing twice, and its id and accounts are what `capture` and `cancel` need, also after
- * a restart. An order that was refused stays so: to try again give it a new id. One that has ended
- * since is not reserved anew: `capture` tells.
+ * Authorises a card payment: reserves the whole order, so that the shop can later capture what it
+ * has shipped, which releases the rest.
+ * - Store the order, with an id from `id()`, before you call. A retry then reserves nothing twice,
+ *   and `capture` and `cancel` need its id and accounts, also after a restart.
+ * - A refused order stays refused. To try again, give it a new id.
+ * - Repeating an order whose hold has ended does not reserve it again; `capture` reports that.
  */
 export async function authorise(
   client: EvenkeelClient,
@@ -29,7 +30,10 @@ export async function authorise(
   return hold;
 }
 
-/** `captureId` from `id()`, kept for every retry: a hold is captured once. */
+/**
+ * Captures `amount` of a hold and releases the rest, which can be done only once. Take `captureId`
+ * from `id()`, and keep it for every retry.
+ */
 export function capture(
   client: EvenkeelClient,
   hold: NewTransfer,
@@ -39,7 +43,10 @@ export function capture(
   return client.transfer(post(hold, { id: captureId, amount }));
 }
 
-/** `cancelId` as of `capture`. Without one a second try is told that the hold is voided already. */
+/**
+ * Cancels a hold. Keep `cancelId` for every retry: with a new one, a second try reports that the
+ * hold is already voided.
+ */
 export function cancel(
   client: EvenkeelClient,
   hold: NewTransfer,

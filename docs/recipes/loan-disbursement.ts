@@ -4,29 +4,29 @@ const DISBURSEMENT = 500;
 const ARRANGEMENT_FEE = 501;
 
 export interface Loan {
-  /** What the customer owes: the bank's claim, debited when money is lent. */
+  /** The account of what the customer owes. It is debited with the loan. */
   readonly loanAccount: bigint;
-  /** Where the customer gets it. */
+  /** The customer's account that receives the loan. */
   readonly currentAccount: bigint;
   /**
-   * The bank's income. Best a spread account: the fee is then never what makes the chain go over
-   * units.
+   * The bank's fee income. Preferably a spread (sharded) account, so that the fee never adds
+   * another unit to the chain.
    */
   readonly feeAccount: bigint;
   readonly amount: bigint;
   readonly fee: bigint;
   readonly ledger: number;
   /**
-   * Two from `id()`, kept with the contract for every retry: a loan is paid out once. One that was
-   * refused needs new ones.
+   * Two ids from `id()`. Store them with the contract and use them for every retry, so that the
+   * loan is paid out once. After a refusal, use new ones.
    */
   readonly ids: readonly [payment: bigint, fee: bigint];
 }
 
 /**
- * Pays out a loan and takes the fee out of it, both or neither, wherever the three accounts live.
- * The fee may be taken from a current account that was empty before: it sees the payment, and
- * nobody else does until all is booked.
+ * Atomically pays out a loan and deducts its fee, whichever units the three accounts are in.
+ * Returns false if that is refused. The current account may be empty before: the fee sees the
+ * payout, but nobody else does until both are booked.
  */
 export async function disburse(client: EvenkeelClient, loan: Loan): Promise<boolean> {
   const { loanAccount, currentAccount, feeAccount, ledger, ids } = loan;

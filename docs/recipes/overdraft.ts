@@ -8,27 +8,29 @@ import {
   limitAccountId,
 } from '../../client/index.ts';
 
-/** Kinds of account and transfer in your charts. */
+/** Code of current accounts in your chart of accounts. */
 const CURRENT_ACCOUNT = 200;
+/** Code of limit accounts in your chart of accounts. */
 const LIMIT_ACCOUNT = 201;
+/** Transfer code for changes of a limit. */
 const LIMIT = 300;
 
 export interface CurrentAccount {
   readonly account: bigint;
   /**
-   * What the bank has lent to the account as its limit: its debits less its credits are the limit
-   * in force.
+   * Id of the limit account, which lends the overdraft limit to `account`. Its debits less its
+   * credits are the limit in force.
    */
   readonly limit: bigint;
   readonly ledger: number;
 }
 
 /**
- * An institution's customers get their limits by `evenkeel account overdraft`, with interest. This is
- * for other ledgers: an account that can be overdrawn, up to a limit of its own.
- * It may never spend more than was credited to it; the limit is a credit too, from a limit account
- * beside it, which takes no more back than it gave. Both are the same party's, so they live in one
- * unit. A call without an answer is made again: at worst it has left two accounts that nobody knows.
+ * Opens an account that can be overdrawn up to its own limit. Use this in plain ledgers; an
+ * institution's customers get overdrafts with interest from `evenkeel account overdraft`.
+ * The account can never spend more than was credited to it. The limit is one such credit, from a
+ * limit account that cannot take back more than it gave. Both belong to the same party, and so to
+ * one unit. If a call gets no response, repeat it: at worst it has left two unused accounts.
  */
 export async function openCurrentAccount(
   client: EvenkeelClient,
@@ -36,7 +38,8 @@ export async function openCurrentAccount(
   ledger: number,
 ): Promise<CurrentAccount> {
   const account = accountId(party);
-  // By this id, statements know the limit from the customer's own money.
+  // Statements recognize the limit account by this id, and so separate the limit from the
+  // customer's own money.
   const limit = limitAccountId(account);
   const { debitsMustNotExceedCredits, creditsMustNotExceedDebits } = AccountFlag;
   const both = chain([
@@ -51,9 +54,9 @@ export async function openCurrentAccount(
 }
 
 /**
- * Raises the limit by `amount`, or lowers it: false if the account uses too much of it for that, or
- * it is not so high. `changeId` from `id()`, kept for every retry: a limit is changed once. One
- * that was refused needs a new one.
+ * Raises the overdraft limit by `amount`, or lowers it if `amount` is negative. Returns false if
+ * too much of the limit is in use for that, or if it would fall below 0. Take `changeId` from
+ * `id()`, and keep it for every retry. After a refusal, use a new one.
  */
 export async function changeLimit(
   client: EvenkeelClient,
@@ -73,7 +76,10 @@ export async function changeLimit(
   return ok;
 }
 
-/** Below zero while it is overdrawn. */
+/**
+ * Returns the account's balance, which is negative while it is overdrawn, and the amount that it
+ * can still spend.
+ */
 export async function balanceOf(
   client: EvenkeelClient,
   { account, limit }: CurrentAccount,

@@ -6,23 +6,24 @@ import {
   type TransferResult,
 } from '../../client/index.ts';
 
-/** The code in your chart of transfers for what takes another one back. */
+/** Transfer code for reversals. */
 export const REVERSAL = 9_000;
 
 /**
- * What the ledger said, or why it was not asked. `nothing_moved`: there is no such transfer, or it
- * is a hold that is pending, voided or expired (a pending one is voided, not reversed), or a void.
- * `is_reversal`: to undo a reversal book the transfer again, as a new one.
+ * The ledger's result for a reversal, or why none was sent:
+ * - `nothing_moved`: the transfer does not exist, is a void, or is a hold that is pending, voided
+ *   or expired. Void a pending hold instead.
+ * - `is_reversal`: to undo a reversal, book the original again as a new transfer.
  */
 export type Reversal =
   | TransferResult
   | { readonly ok: false; readonly status: 'nothing_moved' | 'is_reversal' };
 
 /**
- * Books back what a transfer has moved: nothing in a ledger is ever changed or deleted. Of a hold
- * that is what was captured. The reversal's id follows from that of what it reverses, so that
- * nothing is booked back twice, whoever asks and however often; `user_data_128` leads from it to
- * there.
+ * Reverses a transfer by booking the opposite one, because a ledger never changes or deletes
+ * anything. For a hold, it reverses what was captured. The reversal's id is derived from the
+ * original's, so nothing is reversed twice, however many callers ask. Its `user_data_128` is the id
+ * of the reversed transfer.
  */
 export async function reverse(
   client: EvenkeelClient,
@@ -33,8 +34,8 @@ export async function reverse(
   if (moved.code === REVERSAL) return { ok: false, status: 'is_reversal' };
   const { id, debitAccountId, creditAccountId, amount, ledger } = moved;
   const accounts = { debitAccountId: creditAccountId, creditAccountId: debitAccountId };
-  // Who has spent the money can't give it back yet. That refusal uses up its id for good, so the
-  // next call takes the next one.
+  // The reversal is refused if the money has been spent. That id can then never succeed, so a later
+  // call moves on to the next one.
   for (let refusals = 0n; ; refusals += 1n) {
     const reversal = { id: reversalId(id, refusals), ...accounts, amount, ledger };
     const result = await client.transfer({ ...reversal, code: REVERSAL, userData128: id });
@@ -42,7 +43,11 @@ export async function reverse(
   }
 }
 
-/** As it is booked now: what a caller has read before may have been posted or voided since. */
+/**
+ * Returns the transfer that actually moved the money for `id`: itself, or the post of a hold.
+ * Returns null if nothing has moved. It reads again, because a hold may have been posted or voided
+ * since the caller saw it.
+ */
 async function whatMoved(client: EvenkeelClient, id: bigint): Promise<Transfer | null> {
   const [transfer] = await client.lookupTransfers([id]);
   if (transfer === undefined) return null;
@@ -56,14 +61,15 @@ async function whatMoved(client: EvenkeelClient, id: bigint): Promise<Transfer |
 }
 
 /**
- * Turns over the first of its 80 random bits, and counts in the 15 after it. Not in the last: ids
- * of one moment follow each other, and that may be a neighbour's.
+ * Derives a reversal's id: flips the highest of the original's 80 random bits, and XORs the number
+ * of earlier refusals into the next 15. The lowest bits can't be used, because ids of the same
+ * moment are consecutive.
  */
 function reversalId(original: bigint, refusals: bigint): bigint {
   return original ^ (1n << 79n) ^ (refusals << 64n);
 }
 
-/** The way back: what has reversed this transfer, if anything has. */
+/** Returns the reversal of the transfer `original`, or null if there is none. */
 export async function reversalOf(
   client: EvenkeelClient,
   original: bigint,

@@ -3,16 +3,19 @@ import { chain, type EvenkeelClient, isChainDone, TransferFlag } from '../../cli
 const WATERFALL = 520;
 
 export interface Claim {
-  /** From `id()`, kept for every retry. A waterfall that was refused needs new ones. */
+  /**
+   * Id of the payment. Take it from `id()`, and keep it for every retry. After a refusal, all
+   * claims need new ids.
+   */
   readonly id: bigint;
   readonly account: bigint;
   readonly amount: bigint;
 }
 
 /**
- * Pays claims in their order, such as fees, interest and principal, as far as the payer's money
- * goes. Gives what each claim has received, or null if one was refused and nothing was paid. No
- * other transfer comes between the payments, whatever units the accounts are in.
+ * Pays claims in order, such as fees, interest and principal, as far as the payer's money goes.
+ * Returns the amount that each claim received, or null if one was refused and nothing was paid. No
+ * other transfer comes between the payments, whichever units the accounts are in.
  */
 export async function payInOrder(
   client: EvenkeelClient,
