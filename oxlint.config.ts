@@ -5,8 +5,9 @@ const STORAGE = ['server/audit', 'server/books', 'server/system', ...CORES];
 const SERVER = ['server/node', 'server/api', 'server/arbiter', ...STORAGE];
 
 /**
- * Which part of the house may import which, besides itself. Imports run one way.
- * docs/concepts/architecture.md says what the parts are; test/house.ts checks this table.
+ * The architecture's layering: for each part (a source folder), the parts that it may import
+ * besides itself. There are no cycles. docs/concepts/architecture.md describes the parts, and
+ * test/house.ts enforces this table.
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   proto: [],
@@ -75,7 +76,10 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   scripts: [],
 };
 
-/** These commands start or found clusters on this machine. No others may import `live` and `bench`. */
+/**
+ * The commands that start or create clusters on this machine. No other command may import `live`
+ * and `bench`.
+ */
 export const LOCAL_COMMANDS: readonly string[] = [
   'cmd/backup/local-founding.ts',
   'cmd/bank/demo.ts',
@@ -85,7 +89,10 @@ export const LOCAL_COMMANDS: readonly string[] = [
   'cmd/servers/up.ts',
 ];
 
-/** Parts without clock, randomness, I/O and promises, with the packages that each may use. */
+/**
+ * The deterministic parts, which may use no clock, randomness, I/O or promises, each with the
+ * packages that it may import.
+ */
 export const PURE: Readonly<Record<string, readonly string[]>> = {
   consensus: [],
   ledger: [],
@@ -93,7 +100,7 @@ export const PURE: Readonly<Record<string, readonly string[]>> = {
   'server/core': ['@bufbuild/protobuf', 'protobufjs'],
 };
 const PURE_MODULES = ['node:assert/strict', 'node:buffer', 'node:util', 'node:zlib'];
-/** What is pure of node:crypto: with the same input it gives the same output. */
+/** The deterministic exports of node:crypto, which the PURE parts may import. */
 const PURE_CRYPTO = [
   'createCipheriv',
   'createHash',
@@ -127,7 +134,10 @@ const IMPURE_MEMBERS = [
     (property) => ({ property }),
   ),
 ];
-/** The simulated world writes reports, but knows no time and no chance other than its seed's. */
+/**
+ * Modules that the simulator may not import. It may write reports, but all its time and randomness
+ * must come from its seed.
+ */
 const CLOSED_TO_SIM = [
   'node:timers',
   'node:timers/promises',
@@ -187,7 +197,7 @@ export default defineConfig({
   overrides: [
     ...Object.keys(MAY_IMPORT).flatMap(partRules),
     {
-      // These are functions that call each other, in a file for each subject.
+      // The Raft code consists of mutually recursive functions, with a file for each subject.
       files: ['consensus/**/*.ts', ...TESTS],
       rules: { 'import/no-cycle': 'off' },
     },
@@ -209,12 +219,13 @@ export default defineConfig({
       },
     },
     {
-      // A process of its own removes the files of the books, and no run hears of it.
+      // This file starts a child process to remove the books' files, which no simulation can
+      // observe.
       files: ['sim/books/folder.ts'],
       rules: { 'no-restricted-imports': 'off' },
     },
     {
-      // This file closes what the others of its part may not name.
+      // This file disables clocks and randomness, so it has to name what the rest of sim/ may not.
       files: ['sim/world/no-entropy.ts'],
       rules: {
         'no-restricted-globals': 'off',

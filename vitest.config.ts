@@ -2,18 +2,21 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
 // Test files, and the threads and processes that they start, load the same modules hundreds of
-// times: strip and compile each once. Node checks the cache against the source.
+// times. The cache strips and compiles each once, and Node validates it against the source.
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(
   new URL('node_modules/.cache/node-compile', import.meta.url),
 );
 
-// Test files share a process, and any of them may open its first database (books/file/untouched.ts).
+// Test files share a process, and any of them may be the first to open a database, by which time
+// this must be set (server/books/file/untouched.ts).
 process.env.SQLITE_USE_URI = '1';
 
-/** These tests start real servers, packages or containers, and have commands of their own. */
+/**
+ * Tests that start real servers, packages or containers. They have their own vitest configurations.
+ */
 const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'test/deploy/**'];
 
-/** These take too long for `.ci/run`, so only `.ci/long` runs them. */
+/** Tests that take too long for `.ci/run`, and that only `.ci/long` runs. */
 const LONG = [
   'server/api/metrics/rules.test.ts',
   'server/books/{snapshot/crash,snapshot/runs,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
@@ -23,7 +26,10 @@ const LONG = [
   'test/bank-{closing,instalments,late,overdrawn,servicing,strays,term-deposits,twins}.test.ts',
 ];
 
-/** Of the rest, `npm run slow` runs these, and `npm test` all others (docs/internals/hacking.md). */
+/**
+ * Tests that `npm run slow` runs, except those in LONG. `npm test` runs all remaining ones
+ * (docs/internals/hacking.md).
+ */
 const SLOW = [
   // Real sockets, threads, files and processes.
   'server/{api,arbiter,audit,books,node,system}/**/*.test.ts',
@@ -62,19 +68,21 @@ export default defineConfig({
         },
       },
       { extends: true, test: { name: 'slow', include: SLOW, exclude: [...ELSEWHERE, ...LONG] } },
-      // One of these mocks a module, which has no effect once an earlier file has loaded it.
+      // Isolated, because one of these mocks a module, which has no effect once an earlier file has
+      // loaded it.
       { extends: true, test: { name: 'long', include: LONG, isolate: true } },
     ],
-    // Processes, not threads: native addons and process-wide handlers stay apart.
+    // Processes instead of threads, to keep native addons and process-wide handlers apart.
     pool: 'forks',
     maxWorkers: 2,
-    // A process for each file took a third of the time. So a test puts back what it changes of its
-    // process, and a module that several files import keeps nothing that one of them takes away.
+    // A process per file would cost a third of the run time. So a test must restore any process
+    // state that it changes, and a module that several files import must cache nothing that one of
+    // them removes.
     isolate: false,
-    // Node runs the modules as it does in production, not vite's rewriting of them, in which each
-    // call of an import is a property access.
+    // Node runs the modules as in production. Vite's rewriting would turn every call of an import
+    // into a property access.
     experimental: { viteModuleRunner: false },
-    // Far above what any test needs: machines are busy at times, and only a hang should fail by it.
+    // Far more than any test needs, so that only a hang times out, and not a busy machine.
     testTimeout: 300_000,
     hookTimeout: 120_000,
     teardownTimeout: 10_000,

@@ -1,6 +1,9 @@
 import { defineConfig } from 'vitest/config';
 
-/** `npm run installs`: real installs from the npm registry, used on the ports of `up`. */
+/**
+ * `npm run installs`: real installs from the npm registry. They use the default ports of `evenkeel
+ * up`, so they run one at a time.
+ */
 export default defineConfig({
   test: {
     include: ['test/install/**/*.test.ts'],

@@ -1,11 +1,13 @@
 import { defineConfig } from 'vitest/config';
 
-// Some tests load a server's configuration in their own process, and that refuses any variable with
-// the prefix EVENKEEL_ that is no setting.
+// Some tests load a server's configuration in their own process, which refuses any EVENKEEL_
+// variable that is not a setting. So the seed moves to another name.
 process.env.LIVE_SEED ??= process.env.EVENKEEL_SEED ?? '1';
 delete process.env.EVENKEEL_SEED;
 
-/** The suites of `.ci/long`, by the names of their files. `.ci/run` runs `smoke` too. */
+/**
+ * The live suites of `.ci/long`, each with a glob of its file names. `.ci/run` also runs `smoke`.
+ */
 const SUITES = {
   smoke: '{failover,commands,recipes,readme-client,audit-bundle}',
   banking: '{audit-reports,bank*,blocks,deposit-*,erasure,loan*,notes*,statement*}',
@@ -45,7 +47,7 @@ export default defineConfig({
     pool: 'forks',
     fileParallelism: false,
     sequence: { concurrent: false },
-    // These only end a hang: a crowded machine must not reach them.
+    // These timeouts only end a hang: a busy machine must not reach them.
     testTimeout: 180_000,
     hookTimeout: 180_000,
     teardownTimeout: 10_000,

@@ -23,7 +23,7 @@ it('an empty list of archivers holds before rights are in force', async () => {
   await expect(trim).rejects.toThrow('archive.logArchivers');
 });
 
-it('a backup makes room in a full access log, and only once it has the files', async () => {
+it('a backup frees space in a full access log, but only once it has the files', async () => {
   const settings = { administrators: [ROOT], archive: { logArchivers: ['local'] } };
   const cluster = await GuardedCluster.start(1, settings);
   onTestFinished(() => cluster.remove());

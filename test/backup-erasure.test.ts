@@ -132,7 +132,7 @@ it("touches no other cluster's backup, and no other ledger's notes", async () =>
   expect(await namesIn(plain)).toEqual(NAMES);
 });
 
-it('leaves a sound backup wherever it is killed, and finds damage and forged texts afterwards', async () => {
+it('leaves an intact backup wherever it is killed, and finds corruption and forged texts afterwards', async () => {
   const place = cluster.path('killed');
   cpSync(plain, place, { recursive: true });
   const scope = await scopeOf(place);
@@ -221,7 +221,7 @@ it('nor while a base is made, from the moment that it reads', async () => {
   await evenkeel(erase);
 });
 
-it("erases a former cluster's notes that its successor never had, and keeps the files' owner", async () => {
+it("erases a predecessor cluster's notes that its successor never had, and keeps the files' owner", async () => {
   const successor = await GuardedCluster.start(1, { administrators: [] });
   const other = new EvenkeelClient({ addresses: successor.addresses });
   onTestFinished(async () => {

@@ -210,14 +210,15 @@ describe(`a restored cluster (seed ${seed})`, () => {
     expect(await (await open(sound, { epoch: 1 })).settings()).toBeNull();
   });
 
-  it('has the very books of the former one', async () => {
+  it('has exactly the books of the original cluster', async () => {
     await restored(await open(sound));
     for (const { unit, books } of units) {
       const file = booksFile(join(into, 'data', 'books'), unit);
       const reader = new BooksReader(file);
       const checked = new CheckedFile(file);
       const [was, is] = [books.load(), reader.image()];
-      // These two sums cover every transfer, requested amount, history row, event and burnt id.
+      // These two checksums cover every transfer, requested amount, history row, event and failed
+      // id.
       const { rowSum, burntSum, keyGeneration, ruleVersion } = units[unit - 1]!.state();
       expect(readState(checked)).toMatchObject({ rowSum, burntSum, keyGeneration, ruleVersion });
       expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
@@ -245,7 +246,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
     expect(brokenChannels(machines)).toEqual([]);
   });
 
-  it('ends what was on its way at the cut, and proves that it goes on with the former logs', async () => {
+  it('finishes the crossings that were open at the cut, and proves that it continues the original logs', async () => {
     const openAt = (epoch: number) =>
       units.reduce(
         (sum, { machine }) => sum + (machine.sealedCrossings.get(epoch)?.opened.length ?? 0),
@@ -324,7 +325,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
     expect(faults).toEqual([]);
   });
 
-  it('can be restored in turn, with closed and blocked accounts, sweeps in chains and voids that asked for 0', async () => {
+  it('can itself be backed up and restored, with closed and blocked accounts, sweeps in chains and voids that asked for 0', async () => {
     const server = await start(await restored(await open(sound)));
     const client = new EvenkeelClient({ addresses: [server.address] });
     const calls = new AuditCalls();
@@ -418,7 +419,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
     expect(existsSync(config.dataDir)).toBe(false);
   });
 
-  it('is not founded over anything', async () => {
+  it('is not founded in a folder that has files', async () => {
     mkdirSync(into);
     writeFileSync(join(into, 'identity.json'), 'in use');
     await expect(restored(await open(sound))).rejects.toMatchObject({ code: 'folder_in_use' });
@@ -488,7 +489,7 @@ describe('a backup', () => {
     expect(await codeOf(verify())).toBe('taken');
   });
 
-  it('reads no text that is larger than any cut has, from its place or from a server', async () => {
+  it('reads no text that is larger than any cut has, from the backup or from a server', async () => {
     const length = (64 << 20) + 1;
     const sent = () => [{ path: 'cut.json', bytes: Buffer.alloc(length) }];
     expect(await codeOf(backUp(copy, sent))).toBe('cut_unfit');
@@ -670,7 +671,7 @@ describe(`a base (seed ${seed})`, () => {
     cpSync(based, copy, { recursive: true });
   }, 60_000);
 
-  it('leads to the very books of the cluster, and no cut before it is read', async () => {
+  it("restores exactly the cluster's books, without reading any earlier cut", async () => {
     await adopt(bases[1]!);
     const get = vi.spyOn(FolderStore.prototype, 'get');
     onTestFinished(() => void vi.restoreAllMocks());
@@ -695,7 +696,7 @@ describe(`a base (seed ${seed})`, () => {
     }
   });
 
-  it('spares each command a look into the folders before it', async () => {
+  it('spares each command from listing the folders before it', async () => {
     await adopt(bases[1]!);
     const list = vi.spyOn(FolderStore.prototype, 'list');
     onTestFinished(() => void vi.restoreAllMocks());
@@ -1067,7 +1068,8 @@ describe(`a base (seed ${seed})`, () => {
     };
     expect(await codeOf(copyTo(join(root, 'refused'), { ask: ofOthers }))).toBe('backup_foreign');
     expect(existsSync(join(root, 'refused'))).toBe(false);
-    // What is made of a copy that has the text does not have it.
+    // The note is erased in a cluster that is restored from a copy of the backup that still has its
+    // text.
     await on(await chainOf(from, from, unasked), async (client) => {
       const [found] = await client.lookupTransfers([noted.id], { notes: true });
       expect(found?.note).toMatchObject({ erased: true });
@@ -1219,7 +1221,7 @@ describe('an encrypted backup', async () => {
       expect(readFileSync(file, 'latin1'), file).not.toMatch(/survives|localhost|diskReserve/);
   });
 
-  it('becomes a plain backup by the program age', async ({ skip }) => {
+  it('becomes an unencrypted backup with the program age', async ({ skip }) => {
     skip(spawnSync('age', ['--version']).status !== 0, '`age` is not on the PATH');
     await add(1, ann, bob);
     for (const file of filesIn('').filter((path) => path.endsWith('.age')))

@@ -52,7 +52,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.remove());
 
-it('answers the transfers of a bundle together only where they need the same units', async () => {
+it('answers the transfers of a coalesced request together only if they need the same units', async () => {
   const stream = (await cluster.as('local')).open(Ledger.method.submitTransfers);
   const sides = [
     [a, far],
@@ -74,7 +74,7 @@ it('answers the transfers of a bundle together only where they need the same uni
   expect(answered.toSorted()).toEqual(['0,3', '1,4', '2', '5']);
 });
 
-it('answers a bundle without a transfer that has to wait, and that one later', async () => {
+it('answers a coalesced request without a transfer that has to wait, and that one later', async () => {
   const gateway = vi.spyOn(UnitGateway.prototype, 'createTransfers');
   onTestFinished(() => gateway.mockRestore());
   gateway.mockImplementationOnce(function (
@@ -105,7 +105,7 @@ it('answers a bundle without a transfer that has to wait, and that one later', a
 it.each([
   [true, 1],
   [false, 50],
-])('with bundles %s sends 50 transfers of one turn in %i messages', async (bundles, expected) => {
+])('with coalescing %s sends 50 transfers of one event-loop iteration in %i messages', async (bundles, expected) => {
   const client = await bundling(bundles);
   const writing = vi.spyOn(Call.prototype, 'write');
   onTestFinished(() => writing.mockRestore());

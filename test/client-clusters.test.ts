@@ -80,7 +80,7 @@ it('a watch is not resumed in another cluster', async () => {
   expect(other.feeds.opened).toEqual([]);
 });
 
-it('a client follows two promotions, tells of them once, and never goes back', async () => {
+it('a client follows two promotions, reports them once, and never goes back', async () => {
   const old = await serve(A);
   const successor = await serve(C, [former(A, '100'), former(B, '200')]);
   const { client, told } = clientOf([successor, old], { clusterId: A, stallTimeoutMs: 50 });
@@ -95,7 +95,7 @@ it('a client follows two promotions, tells of them once, and never goes back', a
   expect(old.gateway.started).toBe(0);
 });
 
-it('a stream that is open at the former cluster moves to the successor with the client', async () => {
+it('a stream that is open at the predecessor cluster moves to the successor with the client', async () => {
   const [old, successor] = [await serve(A), await serve(B, [former(A, '100')])];
   const { client } = clientOf([old, successor], { stallTimeoutMs: 50, retryWindowMs: 5_000 });
   await WRITES.stream(client, 1n);

@@ -45,7 +45,7 @@ function idleSecond(units: number, city: string): Sent[] {
 
 const SENT = idleSecond(UNITS, 'hz');
 
-it('idle groups say nothing but what one envelope a pair and heartbeat holds, answers included', () => {
+it('idle groups send only one envelope per pair of servers and heartbeat, including responses', () => {
   const sent = SENT;
   const messages = sent.flatMap(({ frame }) => frame);
   expect(new Set(messages.map(({ type }) => type))).toEqual(new Set(['envelope']));
@@ -62,7 +62,7 @@ it('idle groups say nothing but what one envelope a pair and heartbeat holds, an
   }
 });
 
-it('a server sends its envelopes to all peers in the same turn, whether it leads anything or not', () => {
+it('a server sends its envelopes to all peers in the same event-loop iteration, whether or not it leads anything', () => {
   const sent = SENT.filter(wantsAnswer);
   for (const server of [1, 2, 3]) {
     const mine = sent.filter(({ from }) => from === server);
@@ -72,7 +72,7 @@ it('a server sends its envelopes to all peers in the same turn, whether it leads
   }
 });
 
-it('all 257 groups beat in those envelopes, each 20 times a second, in less than 6 kB a time', () => {
+it('all 257 groups send their heartbeats in those envelopes, 20 times a second, in less than 6 kB each time', () => {
   const envelopes = SENT.flatMap(({ frame }) => frame).filter(
     (message) => message.type === 'envelope',
   );

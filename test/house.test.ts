@@ -10,7 +10,7 @@ import { checkoutFiles, readSources } from './sources.ts';
 const ROOT = dirname(import.meta.dirname);
 
 describe('the checkout', () => {
-  it('keeps the rules of the house', () => {
+  it('keeps the architecture rules', () => {
     const paths = checkoutFiles(ROOT, 'all').filter((path) => path.endsWith('.ts'));
     expect(paths).toContain('test/house.test.ts');
     expect(breaches(readSources(ROOT, paths))).toEqual([]);
@@ -33,13 +33,13 @@ describe('the checkout', () => {
     expect(lock.packages['node_modules/better-sqlite3'].gypfile).toBe(false);
   });
 
-  it('does not tell where it was written', () => {
+  it('contains no machine paths or registry hosts', () => {
     const paths = checkoutFiles(ROOT, 'tracked');
     expect(paths).toContain('package-lock.json');
     expect(leaks(readSources(ROOT, paths))).toEqual([]);
   });
 
-  it('has a table without circles', () => {
+  it('has no cycles in its table of allowed imports', () => {
     const reach = (part: string, seen: readonly string[]): void => {
       expect(seen).not.toContain(part);
       for (const next of MAY_IMPORT[part] ?? []) reach(next, [...seen, part]);
@@ -122,7 +122,7 @@ describe('imports of other parts', () => {
     expect(breaches({ [path]: text })).toEqual([expect.stringContaining('may not import')]);
   });
 
-  it('are told from a folder of the same name in its own part', () => {
+  it('are distinguished from a folder of the same name in its own part', () => {
     expect(breaches({ 'server/core/unit/a.ts': "import { x } from '../node/x.ts';" })).toEqual([]);
   });
 });
@@ -136,12 +136,12 @@ it.each([
   expect(breaches({ 'bank/loans/a.test.ts': text, 'cmd/ledger/a.ts': text })).toEqual([]);
 });
 
-describe('rooms', () => {
+describe('folders', () => {
   const lower = { 'ledger/ids/a.ts': "import { x } from '../layout.ts';" };
   const upper = { 'ledger/state/a.ts': "import {\n  x,\n} from '../ids/a.ts';" };
   const back = { 'ledger/ids/b.ts': "import type { y } from '../state/a.ts';" };
 
-  it('may not import each other in a circle', () => {
+  it('may not import each other in a cycle', () => {
     expect(breaches({ ...lower, ...upper })).toEqual([]);
     expect(breaches({ ...lower, ...upper, ...back })).toEqual([
       'ledger/ids, ledger/state: import each other in a circle',
@@ -196,7 +196,7 @@ describe('parts', () => {
     ['server/core/unit.ts', 'server/core'],
     ['server/index.ts', null],
     ['elsewhere/a.ts', null],
-  ])('%s lies in %s', (path, part) => {
+  ])('%s belongs to %s', (path, part) => {
     expect(partOf(path)).toBe(part);
   });
 });

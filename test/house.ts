@@ -1,16 +1,17 @@
-// The rules of the house that no linter has; oxlint.config.ts holds the others. `house.test.ts`
-// applies them to the checkout, and to small bad samples, so that it is known that each rule can
-// fail.
+// The architecture rules that no linter checks; oxlint.config.ts has the rest. `house.test.ts`
+// applies them to the checkout, and to small bad samples, to show that each rule can fail.
 import { posix } from 'node:path';
 import { type Node, type SourceFile, SyntaxKind } from 'typescript/unstable/ast';
 import * as is from 'typescript/unstable/ast/is';
 import { LOCAL_COMMANDS, MAY_IMPORT, PURE } from '../oxlint.config.ts';
 import { lineAt, parse, type Sources } from './sources.ts';
 
-/** In these parts no room may import one that, by way of others or not, imports it. */
+/**
+ * Top-level folders whose subfolders must not import each other in a cycle, directly or indirectly.
+ */
 const ONE_WAY = ['ledger', 'server', 'bank', 'cmd', 'tools'];
 
-/** These tests start a server, or find free ports as local clusters do. */
+/** Extra imports that a part's tests may use, to start a server or to find free ports. */
 const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
   cmd: ['live'],
   'server/api': ['live', 'server/node'],
@@ -21,11 +22,17 @@ const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
   'tools/doctor': ['live'],
 };
 
-/** The simulator runs the real server: it has no second one. */
+/**
+ * Words that no file name in sim/ may contain: the simulator runs the real server, not a second
+ * implementation.
+ */
 const SIM_MAY_NOT_HAVE = /raft|machine|replica|ledger/i;
 const SIM_MUST_RUN = 'server/core/server/server.ts';
 
-/** These go by the cluster's clock, which `BANK_CLOCK` reads. The ids of `id()` have the caller's time. */
+/**
+ * Folders that must use the cluster's clock, which `BANK_CLOCK` reads. That rules out `id()` too,
+ * whose ids contain the caller's time.
+ */
 const ON_CLUSTER_TIME = ['bank/', 'cmd/bank/', 'server/api/bank/', 'tools/statements/'];
 const BANK_CLOCK = 'bank/basics/clock.ts';
 const OWN_CLOCK = /\bDate\.now\b|\bDate\(\)|\bTemporal\.Now\b|^import \{[^}]*[ {]id\b[^}]*\}/m;
@@ -38,7 +45,7 @@ const LEAKS: readonly (readonly [what: string, pattern: RegExp])[] = [
   ["a path of somebody's machine", /(?<![\w.:/-])\/(?:home|Users|work|root|workspace)\/[\w.-]+/],
 ];
 
-/** Every breach of the rules for source files, one line each. Empty when all is well. */
+/** Returns one line for each violation of the architecture rules. Empty if there is none. */
 export function breaches(sources: Sources): string[] {
   const paths = Object.keys(sources);
   const parted = paths.filter((path) => partOf(path) !== null);
@@ -55,7 +62,10 @@ export function breaches(sources: Sources): string[] {
   ];
 }
 
-/** Null for a file in no part; '' for configuration at the root. */
+/**
+ * Returns the part (a key of MAY_IMPORT, or `test`) that a file belongs to: '' for a file at the
+ * root, null for a file in no part.
+ */
 export function partOf(path: string): string | null {
   const folder = posix.dirname(path);
   if (folder === '.') return '';
@@ -65,7 +75,7 @@ export function partOf(path: string): string | null {
   return part ?? null;
 }
 
-/** Strings that say where a file was written, not what it is for. */
+/** Returns one line for each machine path or package registry host that has leaked into a file. */
 export function leaks(sources: Sources): string[] {
   return Object.entries(sources).flatMap(([path, text]) =>
     LEAKS.flatMap(([what, pattern]) => {
@@ -77,7 +87,7 @@ export function leaks(sources: Sources): string[] {
   );
 }
 
-/** Imports from parts that MAY_IMPORT closes to this file. */
+/** Returns one line for each import in the file that MAY_IMPORT forbids. */
 function closedImports(path: string, text: string): string[] {
   const part = partOf(path)!;
   const listed = MAY_IMPORT[part];
@@ -99,7 +109,9 @@ function ownClock(path: string, text: string): string[] {
     : [`${path}:${lineAt(text, match.index)}: goes by this machine's clock; use ${BANK_CLOCK}`];
 }
 
-/** Rooms of the part that import each other in a circle. */
+/**
+ * Returns a line that lists the part's folders that import each other in a cycle, if there are any.
+ */
 function circles(part: string, sources: Sources): string[] {
   const arrows = new Map<string, Set<string>>();
   for (const [path, text] of Object.entries(sources)) {
@@ -126,7 +138,7 @@ function moduleStates(path: string, file: SourceFile): string[] {
   });
 }
 
-/** State that outlives a call and belongs to no object: two units in one process would share it. */
+/** Yields module-level mutable state, which two units in one process would share. */
 function* moduleState(file: SourceFile): Generator<[Node, string]> {
   for (const statement of file.statements) {
     if (is.isVariableStatement(statement)) {

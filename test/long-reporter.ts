@@ -1,8 +1,9 @@
 import type { Reporter, TestModule } from 'vitest/node';
 
 /**
- * The reporter of `.ci/long`. A test that lacks a program skips itself, so here a skipped test fails
- * the run. The files that failed are listed, for the script to keep them as regression cases.
+ * The vitest reporter of `.ci/long`. It fails the run on any skipped test, because a test skips
+ * itself when a program is missing. It lists the failed files, so that the script can keep them as
+ * regression cases.
  */
 export default class LongReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {

@@ -13,11 +13,11 @@ import { ComparedWorld } from '../server/core/gateway/testing/compared-world.ts'
 // Every run of one seed is the same. A failure prints the fewest steps that still fail.
 
 const STEPS_PER_WORLD = 120;
-/** One world in so many is large. */
+/** One world in 60 is large. */
 const LARGE_EVERY = 60;
 /**
- * Rare statuses come in bursts, so a seed may fall short by chance. Its run then goes on, to at most
- * so many times the events that were asked for.
+ * Factor by which a run may exceed the requested number of events. Rare statuses come in bursts, so
+ * a seed may need more events to reach them all.
  */
 const OVERRUN_MAX = 2;
 

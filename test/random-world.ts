@@ -100,7 +100,7 @@ export class BookedUnit implements UnitBooks {
     return this.machine.epoch;
   }
 
-  /** Gives what the books would tell a replica that copies them. */
+  /** Returns the state that the books would send with a snapshot. */
   state(): BooksState {
     const { scheduler } = this.#world;
     const offers: BooksOffer[] = [];
@@ -138,8 +138,8 @@ export class BookedUnit implements UnitBooks {
   }
 
   /**
-   * Asks for accounts that were there before the first seal, for a bundle of any epoch has them, and
-   * for transfers that are booked by now.
+   * Returns the scopes to request audit bundles for: all transfers booked so far, and the accounts
+   * that existed before the first seal, which a bundle of any epoch contains.
    */
   scopes(): BundleScope[] {
     const ids = this.#rows().map((row) => getWords(row, 0, 4));

@@ -179,7 +179,7 @@ describe.each(SEEDS)('with seed %i', (seed) => {
   );
 });
 
-it('lists what the successor refuses, books otherwise, or has otherwise, and burns no id needlessly', async () => {
+it('lists what the successor refuses, books differently, or already has differently, and makes no id fail needlessly', async () => {
   const city = new LostCity(SEED);
   const [ann, bob, eve, late, taken] = [1, 2, 3, 4, 1].map((unit) => city.accountIn(unit)) as [
     bigint,
@@ -356,7 +356,7 @@ it('keeps the id of what the successor refuses for now, and of all that depends 
   for (const transfer of lost) city.book([transfer]);
   city.run(100);
   city.promote();
-  // A program sends 14 again when there is no money for it, which burns the id.
+  // A program resends 14 when there is no money for it, which makes it a failed id.
   const closing = pending(payment(3n, eve, BANK, 0n, closingDebit));
   city.book([payment(2n, ann, BANK, 10n), closing]);
   expect(city.call([lost[4]!])).toEqual([{ status: 'exceeds_credits' }]);

@@ -15,7 +15,10 @@ export const CONTROL_PLANE = [
   'kubectl',
 ];
 
-/** The controllers that watch nodes are left out, for they would find the made-up ones dead. */
+/**
+ * The Kubernetes controllers to run. Those that watch nodes are left out, because they would find
+ * the fake nodes dead.
+ */
 const CONTROLLERS =
   'statefulset,deployment,replicaset,disruption,serviceaccount,persistentvolume-binder';
 

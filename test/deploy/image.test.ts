@@ -161,7 +161,7 @@ async function composeServices(clone: string): Promise<Record<string, Service>> 
     const mounts = service.tmpfs.map(emptyFolderAt);
     for (const { type, source, target, read_only = false } of service.volumes) {
       const path = type === 'volume' ? join(clone, source) : source;
-      // A new volume begins as a copy of what the image has there, with its owner and mode.
+      // A new volume starts as a copy of what the image has at that path, with its owner and mode.
       if (type === 'volume') await output(['cp', '-aT', join(image.root, target), path]);
       mounts.push({ source: path, target, isReadOnly: read_only });
     }

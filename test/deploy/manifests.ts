@@ -35,7 +35,7 @@ export async function rendered<Kind extends keyof Specs>(
   kind: Kind,
 ): Promise<Map<string, Specs[Kind]>> {
   const yaml = await output(['kubectl', 'kustomize', MANIFESTS]);
-  // This change of nothing turns YAML into JSON without asking a cluster.
+  // An empty patch converts YAML to JSON without contacting a cluster.
   const convert = 'kubectl patch --local --type=merge --patch={} --filename=- --output=json';
   const objects = (await output(convert.split(' '), yaml))
     .split(/^(?=\{)/m)

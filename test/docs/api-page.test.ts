@@ -27,7 +27,7 @@ it('describes every call and every status', () => {
   expect(STATUS_ENUMS.flatMap(statusesOf).filter(({ meaning }) => meaning === '')).toEqual([]);
 });
 
-it('says of exactly those statuses that they burn the id for which the ledger does', () => {
+it('marks as failing the id for good exactly those statuses for which the ledger does', () => {
   const said = [...PAGE.matchAll(/^\| `\w+` \| (\d+) \|.*\| `id_already_failed` \|$/gm)];
   expect(new Set(said.map(([, number]) => Number(number)))).toEqual(
     new Set(TRANSIENT_TRANSFER_STATUSES),

@@ -129,7 +129,7 @@ function section(name: string, entries: readonly Entry[], types: readonly Entry[
 
 const code = (source: string) => `\`\`\`ts\n${source}\n\`\`\``;
 
-/** Everything that client/index.ts exports, but for its classes. */
+/** Yields everything that client/index.ts exports, except its classes. */
 function* exportedEntries(files: ReadonlyMap<string, SourceFile>): Generator<Entry> {
   for (const statement of files.get('client/index.ts')!.statements) {
     if (!is.isExportDeclaration(statement)) continue;

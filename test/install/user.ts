@@ -20,7 +20,7 @@ const REGISTRY = Object.fromEntries(
   ]),
 );
 
-/** Somebody with an empty home and a shell in an empty folder, for the length of one test. */
+/** A simulated user with an empty home folder and a shell in an empty folder, for one test. */
 export class User {
   readonly folder: string;
   readonly #env: NodeJS.ProcessEnv;

@@ -9,7 +9,7 @@ import type { Machine } from './machine.ts';
 
 const PAGE_BYTES = 4_096;
 const PAGES = 20;
-/** A stale page is this much older than the right one. */
+/** Age of the stale page that replaces a current one. */
 const OLDER_MS = 3_000;
 const CHECK_MS = 10_000;
 const REPAIR_MS_MAX = 240_000;

@@ -16,7 +16,7 @@ import { coverInterest } from './spenders.ts';
 export const DAYS_MAX = 100;
 /** A horizon must be this far back. */
 const HORIZON_DAYS = 36;
-/** No customer has so much. */
+/** The amount that a block freezes: more than any customer has. */
 const FROZEN = 900_000_000_00n;
 
 export async function closeDays(life: Life): Promise<string> {
@@ -92,7 +92,7 @@ export async function erase(life: Life): Promise<string> {
   return `${orders.length} notes`;
 }
 
-/** Each cluster has a location of its own. */
+/** Returns the backup location of a cluster. Each cluster has its own. */
 export function placeOf({ setting, clusters }: Life, cluster = clusters): string {
   return `${setting.hasBucket ? `s3://${BUCKET}` : STORE}/backup-${cluster}`;
 }

@@ -7,7 +7,7 @@ import type { Office } from './office.ts';
 
 export const UNITS = 4;
 
-/** A seed draws these at the start. */
+/** The configuration of one lifetime run, which the seed draws at the start. */
 export interface Setting {
   /** A restore puts rights in force. */
   rights: 'off' | 'on' | 'four eyes';
@@ -15,11 +15,14 @@ export interface Setting {
   readonly hasBucket: boolean;
   readonly isEncrypted: boolean;
   readonly hasArbiter: boolean;
-  /** So many of the units are spare. The previous release has none, so such a life begins on this one. */
+  /**
+   * Number of spare units. The previous release supports none, so a run with any starts on this
+   * checkout.
+   */
   readonly spareUnits: number;
 }
 
-/** The steps and the checks share this. */
+/** The state of one lifetime run, which its steps and checks share. */
 export interface Life {
   readonly setting: Setting;
   readonly random: Random;
@@ -28,17 +31,18 @@ export interface Life {
   readonly model: Model;
   readonly firstDay: Day;
   readonly onFailure: (error: unknown) => void;
-  /** So many machines were ever bought, and so many clusters founded. */
+  /** Number of machines added so far, including those that are gone. */
   machines: number;
+  /** Number of clusters founded so far, including the current one. */
   clusters: number;
   certifiedOn: Day;
-  /** The present location of the backup has cuts of these days. */
+  /** The days of the cuts in the current backup location. */
   cuts: Day[];
   /** Transfers up to some time of this day are archived. */
   horizon: { readonly day: Day; readonly epoch: number } | null;
   /** One of the archived transfers, and the location of the backup that has it. */
   archived: { readonly id: bigint; readonly place: string } | null;
-  /** The standing blocks, by customer. A frozen amount counts as pending. */
+  /** The blocks in force, by customer. A frozen amount counts as pending. */
   readonly blocks: Map<bigint, { readonly id: bigint; readonly frozen: bigint }>;
   readonly erased: Set<string>;
   /** The feed's folder has the orders from the one with this index on. */

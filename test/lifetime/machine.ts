@@ -69,7 +69,9 @@ export class Machine {
     return join(this.etc, basename(this.#config().audit.secretFile));
   }
 
-  /** Copies the files that `init` or `restore` wrote. Without administrators, rights are not in force. */
+  /**
+   * Copies the files that `init` or `restore` wrote. Without administrators, access control is off.
+   */
   install(folder: string, hasRights: boolean): void {
     cpSync(folder, this.etc, { recursive: true });
     if (hasRights) return;

@@ -16,7 +16,7 @@ export interface Debt {
 export interface InstalmentDebt extends Debt {
   readonly number: number;
   readonly paidOut: Day;
-  /** Each instalment has this much principal. */
+  /** Principal of each instalment. */
   readonly part: bigint;
 }
 

@@ -47,7 +47,7 @@ export const STORE = 'store';
 const TRIES_MAX = 10;
 const COMMAND_MS_MAX = 180_000;
 const WELL_MS_MAX = 180_000;
-/** These refusals say to try again. */
+/** Refusals that are transient, and so are retried. */
 const PASSING = /\b(change_in_flight|move_under_way|server_silent|quorum_at_risk)\b/;
 
 /** The operators' machine, with the folder that `init` wrote. */
@@ -56,7 +56,7 @@ export class Office {
   program: readonly string[];
   folder = 'retail-1';
   machines: Machine[] = [];
-  /** So many faults have begun or ended. It is odd during one. */
+  /** Counts the starts and ends of faults, so it is odd while one is active. */
   faults = 0;
   #running: ChildProcess | null = null;
   readonly #approving = new Set<string>();
@@ -109,7 +109,7 @@ export class Office {
     return JSON.parse((await this.type(`${line} --json`, typed)).trim().split('\n').at(-1)!);
   }
 
-  /** Waits until `status` finds no problem. */
+  /** Waits until `status` reports no problem. */
   async untilWell(): Promise<void> {
     let last: Ended | undefined;
     await until('the cluster to be well', WELL_MS_MAX, async () => {

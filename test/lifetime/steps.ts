@@ -24,11 +24,14 @@ import { cosign } from './witness.ts';
 
 export interface Step {
   readonly name: string;
-  /** Gives what it has done. */
+  /** Runs the step, and returns a description of what it did. */
   readonly take: (life: Life) => Promise<string>;
-  /** It lasts about this long, and a fault comes within that time. */
+  /** Approximate duration of the step. A fault is injected within that time. */
   readonly seconds: number;
-  /** 0 if it can't be taken now. `taken` has the names of all steps so far. */
+  /**
+   * Relative probability of the step, or 0 if it can't be taken now. `taken` has the names of all
+   * steps so far.
+   */
   readonly weight: (life: Life, taken: readonly string[]) => number;
 }
 

@@ -102,7 +102,7 @@ test('a new feed is told where to begin', BUDGET, async () => {
   expect(await feed('newer', ` --from ${horizon + 1n}`)).toMatch(/^0 .*"events":2,/);
 });
 
-test("no caller takes another's feed or its room, and a refused feed says so", BUDGET, async () => {
+test("no caller takes another's feed or its quota of feeds, and a refused feed says so", BUDGET, async () => {
   const beforeTimestamp = BigInt(Date.now()) * 1_000_000n;
   const reporter = async (caller: string) => {
     await cluster.grant(caller, 'reader', { ledgers: [QUIET] });

@@ -78,7 +78,7 @@ test(
     const status = () => run(onTestFinished, ['status', '--servers', addresses.join()]);
     const sizes = async (server: number) =>
       (await checkpointsOf(cluster, server, policy)).map(({ size }) => size);
-    /** Looks at the logs of units alone, for the log of epochs grows with seals only. */
+    /** Checks only the units' logs, because the log of epochs grows only with seals. */
     const grown = async (server: number) => {
       const before = await sizes(server);
       await until(`server ${server} to have newer checkpoints`, WAIT_MS, async () =>

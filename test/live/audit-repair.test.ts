@@ -28,7 +28,8 @@ test.for([
     });
     await loadCount(load, 40_000);
     await cluster.seal(WAIT_MS);
-    // A mark that is due comes with the next record. It would be sound, and the only one that an export reads.
+    // The audit store writes a due index entry (mark) with the next record. One written after
+    // the damage would be intact, and the only one that an export reads.
     await cluster.seal(WAIT_MS);
     const rebuilds = () =>
       cluster.servers.map(

@@ -33,7 +33,7 @@ async function report(name: string, from = bundle, ...flags: string[]): Promise<
   return file;
 }
 
-/** Makes a copy of the bundle that has a minor unit more on one account at the end. */
+/** Returns a copy of the bundle in which one account's final balance is off by a minor unit. */
 function tamperedBundle(): string {
   const tampered = join(folder, 'tampered');
   cpSync(bundle, tampered, { recursive: true });
@@ -105,7 +105,7 @@ it('says that a bundle has no notes', async () => {
   expect(stderr).toContain('warning: the bundle has no notes');
 });
 
-it('tells what is wrong with a folder, and leaves with 2', async () => {
+it('reports what is wrong with a folder, and exits with 2', async () => {
   for (const name of ['hledger', 'csv', 'camt053']) {
     const { code, stdout, stderr } = await run(defer, ['audit', name, folder]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });

@@ -32,7 +32,7 @@ async function errorOf(line: string, env: Readonly<Record<string, string>> = {})
   return JSON.parse(end.stderr.trim().split('\n').at(-1)!).error.code;
 }
 
-test('a backup under load with money between units has all that was acknowledged before it', async () => {
+test('a backup under load with open crossings has all that was acknowledged before it', async () => {
   const sizes = '--transfers 20000 --accounts 1000 --rate 500 --rounds 1 --seconds 1';
   const report = JSON.parse(await evenkeel(`bench backup ${sizes} --json`));
   expect(report).toMatchObject({ ok: true, acknowledged_lost: 0, wrong: [] });
@@ -40,7 +40,7 @@ test('a backup under load with money between units has all that was acknowledged
   expect(report.added.records).toBeLessThan(report.whole.records);
 }, 180_000);
 
-test('a backup and a restore that are killed leave nothing that passes for whole', async () => {
+test('a backup and a restore that are killed leave nothing that looks complete', async () => {
   const root = tempFolder(onTestFinished);
   const [place, into] = [join(root, 'backup'), join(root, 'restored')];
   const cluster = await startCluster(onTestFinished, join(root, 'cluster'));

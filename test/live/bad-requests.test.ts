@@ -44,7 +44,7 @@ afterEach(() => {
   expect(cluster.servers.map(({ state }) => state)).toEqual(['ready', 'ready', 'ready']);
 });
 
-/** To each server in turn, for any takes any request. */
+/** Round robin over the servers, because each accepts any request. */
 let turn = 0;
 function wire(): Wire {
   turn += 1;
@@ -220,7 +220,7 @@ describe('a request that is refused whole', () => {
   );
 
   test(
-    'for accounts of a ledger that there is not, or with a field that is not theirs',
+    'for accounts of a ledger that does not exist, or with a field that is not theirs',
     async () => {
       const [first, second] = [accountId(), accountId()];
       const account = (of: bigint, ledger: number) =>

@@ -267,7 +267,7 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
     );
   });
 
-  test('that does not tell any more with which disks its peers came', async () => {
+  test("that has lost its record of its peers' disks", async () => {
     const { root, config } = await copy();
     const file = join(config.dataDir, 'peer-disks.json');
     rmSync(file);

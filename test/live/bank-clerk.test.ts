@@ -286,7 +286,7 @@ test('a lender repeats an import after its day has closed, also for the batches 
   await cluster.grant('cert:importer', 'lender', { ledgers: [ledger] });
   expect(await send(513)).toMatch(/^0 /);
   await bank.liveThrough(2);
-  // A row that is added later has the figures of its own day.
+  // A row that is added later has the amounts of its own day.
   expect(await send(514)).toMatch(/^0 .*1 loan imported, and 513 before/s);
   expect([await firstDayOf(513n), await firstDayOf(514n)]).toEqual(['2024-01-01', '2024-01-04']);
 });

@@ -14,7 +14,7 @@ const keptLog = ({ stderr }: Command) =>
   readFileSync(/the whole log is (\S+)/.exec(stderr)![1]!, 'utf8');
 const benchDay = (flags: string) => bench(`day ${flags}`);
 
-test('bench measures latency at the rate that is asked for, also without bundles', async () => {
+test('bench measures latency at the requested rate, also without coalescing', async () => {
   const end = await bench('--zones 1 --accounts 100 --seconds 1 --rate 500 --no-bundles --json');
   expect(end.code, end.stderr + end.stdout).toBe(0);
   const report = JSON.parse(end.stdout) as BenchReport;

@@ -41,7 +41,7 @@ function untilCopied(cluster: LocalCluster, units: number): Promise<unknown> {
 }
 
 test(
-  'a server whose peers have compacted their logs copies their books under load, through a kill -9',
+  'a server whose peers have compacted their logs fetches snapshots under load, through a kill -9',
   async () => {
     const dataDir = tempFolder(onTestFinished);
     const limits = { logKeepBytes: 2 ** 20 };

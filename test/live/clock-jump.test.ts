@@ -9,7 +9,10 @@ import { tempFolder } from './support/defer.ts';
 const DAY_MS = 86_400_000;
 const SOON = { timeout: 60_000 };
 
-/** All processes that start from now on have clocks that the result puts ahead by so many days. */
+/**
+ * Gives all processes that start from now on an adjustable clock. The returned function sets it
+ * `days` ahead.
+ */
 function shiftedClocks(): (days: number) => void {
   const file = join(tempFolder(onTestFinished), 'clock');
   const code = `import { readFileSync } from 'node:fs'; const now = Date.now;

@@ -49,7 +49,7 @@ const MARKUP = '<script>alert(1)</script>';
 const NOTE = {
   text: `${MARKUP} 房租`,
   reference: '=1+1&by=64?#/',
-  // The mark at its end would turn the digits after it around.
+  // The right-to-left mark at its end would reverse the digits that follow.
   partyName: 'דנה כהן\u200f',
   partyAccount: '12 34',
   metadata: { '<b>': '=1+1', long: 'W'.repeat(200) },
@@ -434,7 +434,7 @@ describe('the console of a bank', BUDGET, () => {
   test.each([
     ['light', 1_280],
     ['dark', 390],
-  ] as const)('has no barrier in the %s, %i pixels wide', async (colorScheme, width) => {
+  ] as const)('has no accessibility barrier in the %s, %i pixels wide', async (colorScheme, width) => {
     const page = await open('#/members', { colorScheme, viewport: { width, height: 800 } });
     const views = {
       [currentPath]: 'main:has(.names):has(table[aria-label=Blocks]) table[aria-label=Statement]',

@@ -28,7 +28,7 @@ const MISSING = spawnSync('oauth2-proxy', ['--version']).error
   : WITHOUT_BROWSER;
 /** The browser does not know the CA of the test. */
 const TRUSTING = { ignoreHTTPSErrors: true };
-/** A large directory puts people into so many groups that their cookies alone have some 10 KB. */
+/** In a large directory, people are in enough groups to make their cookies about 10 KB. */
 const GROUPS = ['tellers', ...Array.from({ length: 180 }, (_, i) => hash('md5', `${i}`))];
 
 const defer = forFile();

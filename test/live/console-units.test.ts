@@ -28,7 +28,8 @@ test('the console shows 256 units, on a phone too', { timeout: 240_000 }, async 
     overrides: { consensus: TOLERANT },
   });
   onTestFinished(() => {
-    // Sealing and closing so many books would take longer than the test.
+    // Kill the server, because sealing and closing 256 units' books would take longer than the
+    // test.
     cluster.kill(1, 'SIGKILL', { hold: true });
     return cluster.stop();
   });

@@ -294,7 +294,7 @@ describe('the console', BUDGET, () => {
     await sees(page.getByRole('alert')).toEqual([expect.stringContaining('not a whole number')]);
   });
 
-  test('says which time it shows, and refuses one that there is not', async () => {
+  test('says which time it shows, and refuses an invalid one', async () => {
     const at = (time: string) => `${accountPath(alice)}?at=${time}`;
     const page = await open(at('2020-01-31T12:00Z'), { timezoneId: 'Europe/Berlin' });
     await sees(page.locator('.note')).toEqual([
@@ -404,7 +404,7 @@ describe('the console', BUDGET, () => {
   test.each([
     ['light', 1_280],
     ['dark', 360],
-  ] as const)('has no barrier in the %s, %i pixels wide', async (colorScheme, width) => {
+  ] as const)('has no accessibility barrier in the %s, %i pixels wide', async (colorScheme, width) => {
     const page = await open('', { colorScheme, viewport: { width, height: 800 } });
     const views = {
       '#/': 'table[aria-label=Units]',

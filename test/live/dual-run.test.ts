@@ -202,7 +202,7 @@ test('a mirror that errs is found out, with the day and the transfer', async () 
     { kind: 'not_in_file', account: '6000', ledgerBalance: '999' },
     { kind: 'summary', ok: false, agree: 293, differ: 2, notInLedger: 1, notInFile: 1 },
   ]);
-  // The page shows this very report, but for amounts and times.
+  // The page shows this exact report, except for amounts and times.
   const shape = (report: string) => report.replace(/-?\d[\d,.]* CHF|\S+Z/g, '').trim();
   expect(shape(text.stdout)).toBe(shape(/```text\n(account [^`]*)```/.exec(PAGE)![1]!));
 
@@ -215,7 +215,7 @@ test('a mirror that errs is found out, with the day and the transfer', async () 
   expect([mended.code, trial.code, await bridgesHold()]).toEqual([0, 0, 0n]);
 }, 120_000);
 
-test('a range moves, and payments find each account where it is at home', async () => {
+test('a range moves, and payments find each account in the system that owns it', async () => {
   core.day = 13;
   core.export('frozen.csv');
   expect(await findings(FROZEN!, 0)).toMatchObject([{ ok: true, agree: 102 }]);
@@ -276,7 +276,7 @@ test('only what is posted counts, between units and on spread accounts too', asy
   expect(namesakes).toMatchObject([{ kind: 'ambiguous', ids: { length: 3 } }, { ok: false }]);
 }, 120_000);
 
-test('a report with a column for each side is read, and what is left out is told', async () => {
+test('a report with a column for each side is read, and what is left out is reported', async () => {
   const report = [
     'Saldenliste',
     'Konto|Name|Soll|Haben',

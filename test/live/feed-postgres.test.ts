@@ -228,7 +228,8 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       const there = clientOf(onTestFinished, [address]);
       await feedFrom(address, 'moved');
       await own.underLoad(async () => {
-        // On a busy machine a server may count as sick for a while, and an answer may be lost.
+        // On a busy machine a server may count as unhealthy for a while, and a response may be
+        // lost.
         await until('the move to begin', 4 * WITHIN_MS, () =>
           own.client.moveUnit(unit, { from, to }).then(Boolean, ({ message }: Error) => {
             expect(message).toMatch(/no_room|server_silent|move_under_way/);
@@ -243,7 +244,7 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       await expectAll(own, 'moved');
     });
 
-    it('lets units take turns, outlasts all servers, and refuses their older disks', async () => {
+    it('serves units fairly, outlasts all servers, and refuses their older disks', async () => {
       const root = tempFolder(onTestFinished);
       const [dataDir, older] = [join(root, 'cluster'), join(root, 'older')];
       const layout = { dataDir, units: STREAMS_MAX + 1, firstPort: await freePortRange(40) };

@@ -12,7 +12,7 @@ import { tempFolder } from './support/defer.ts';
 
 const WAIT_MS = 60_000;
 
-test('an approved move and an approved removal wait for their copies', async () => {
+test('an approved move and an approved removal wait for their new replicas', async () => {
   const dataDir = join(tempFolder(onTestFinished), 'cluster');
   const cluster = await LocalCluster.create({
     dataDir,

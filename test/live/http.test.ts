@@ -269,7 +269,7 @@ test("answers the rest of the bank's calls about an instalment loan", async () =
   for (const name of ['GetInstitution', 'ListDays', 'GetLoanBook']) await bank(name, { ledger });
 });
 
-test('takes every call to the gate, which knows certificates, tokens and roles', async () => {
+test('authorizes every call, by certificate, token and role', async () => {
   for (const path of CALLS.keys()) {
     expect([path, await call(path, {}, { as: 'cert:stranger' })]).toMatchObject([
       path,

@@ -87,7 +87,8 @@ test('streams, epochs, new keys, exports and backups need no server with all uni
   const to = from % 2 === 0 ? from - 1 : from + 1;
   const move = async (fromServerId: number, toServerId: number) => {
     const request = { unitId: unit, fromServerId, toServerId };
-    // On a busy machine a server may count as sick or silent for a while, and then takes no copy.
+    // On a busy machine a server may count as unhealthy or silent for a while, and then takes no
+    // replica.
     await until('the move to begin', WAIT_MS, () =>
       direct.call(addressOf(from), Cluster.method.moveUnit, request, WAIT_MS).then(
         () => true,

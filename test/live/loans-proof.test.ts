@@ -69,7 +69,7 @@ describe('the published loans', () => {
   class Bank {
     readonly file;
     readonly lastDay: Day;
-    /** Each case has so many steps whose figures were compared. */
+    /** Number of steps whose amounts were compared, by case. */
     readonly compared = new Map<string, number>();
     institution!: Institution;
     readonly #cases: readonly PublishedLoan[];
@@ -135,7 +135,7 @@ describe('the published loans', () => {
       const { schedule, owed, ...booked } = await standingOf(loan);
       const { instalments, payments } = schedule!;
       expect(figuresOf(instalments, payments, owed), `${name} on ${on}`).toMatchObject(expected);
-      // The figures are right, so the accounts can be held against them.
+      // The schedule's amounts are right, so the accounts can be checked against them.
       const sum = <Row>(rows: readonly Row[], of: (row: Row) => bigint) =>
         rows.reduce((all, row) => all + of(row), 0n);
       const fallen = instalments.filter(({ due }) => due <= dayOf(on));
@@ -293,7 +293,7 @@ describe('loans of release 0.3.0', () => {
     expect(await done('day check', EVENKEEL)).toMatchObject({ ok: true, loans: 2 });
   });
 
-  it('are sized by the revised rules for a new rate', async () => {
+  it('are sized by loan rules version 2 for a new rate', async () => {
     const { file, old, done, load } = await openedByRelease(7003, ['--count 600 --every 7d']);
     await done('day close 2024-01-08 --with-missed');
     const loan = await load(1n);

@@ -247,12 +247,12 @@ describe('a start fails clearly', () => {
     expect(existsSync(join(dataDir, 'hz1-1', 'server.log'))).toBe(false);
   });
 
-  test('with the last words of a server that dies, and ends the others', async () => {
+  test('with the last output of a server that dies, and ends the others', async () => {
     misbehave('hz2-2', 'dies');
     const cluster = await create();
     writeFileSync(join(dataDir, 'hz2-2', 'server.log'), 'of an earlier start\n');
-    // What the server says on stdout may reach the log after its last words, for it comes through
-    // this process.
+    // The server's stdout passes through this process, so it may reach the log after the server's
+    // last message.
     await expect(cluster.start()).rejects.toThrow(
       /start_failed: server 2 \(hz2\) exited with code 3 before it was ready:\n(?!of an earlier)[\s\S]*the disk is on fire\n[\s\S]*Its log is .*hz2-2\/server\.log$/,
     );
@@ -296,7 +296,7 @@ describe('a start fails clearly', () => {
 });
 
 describe('a server', () => {
-  test('that dies unasked is started again, and both are told', async () => {
+  test('that dies unexpectedly is started again, and both events are reported', async () => {
     const cluster = await started({ zones: 1 });
     const events: unknown[] = [];
     cluster.on('exit', (event) => events.push(event));

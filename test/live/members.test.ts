@@ -158,7 +158,7 @@ test(
       const words = `member replace ${former} --config ${file} --servers ${addresses.join()} --json`;
       const command = new Command(onTestFinished, words.split(' '));
       await command.says('stderr', new RegExp(`start server ${successor} now`), 30_000);
-      // The server is killed while it gets its copies.
+      // The server is killed while it receives its snapshots.
       const first = new Command(onTestFinished, ['server', '--config', file]);
       await first.says('stderr', /listening/, 20_000);
       first.signal('SIGKILL');

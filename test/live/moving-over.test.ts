@@ -61,7 +61,9 @@ async function threeServers(pki: TestPki) {
   return { addresses: rows.map(({ address }) => address), move };
 }
 
-/** Books all the time, several transfers a turn. The result ends that, and gives how each has ended. */
+/**
+ * Books 3 transfers every 50 ms. The returned function stops that, and returns the outcome of each.
+ */
 async function keepBooking(client: EvenkeelClient): Promise<() => Promise<unknown[]>> {
   await client.createAccounts([1n, 2n].map((one) => ({ id: one, ledger: 978, code: 1 })));
   const transfer = { debitAccountId: 1n, creditAccountId: 2n, amount: 1n, ledger: 978, code: 1 };

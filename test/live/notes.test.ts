@@ -24,7 +24,7 @@ const RENT = {
   metadata: { flat: '3b', channel: 'app' },
   valueDay: '2026-01-31',
 };
-/** So many of these are more than a message, or a request, can hold. */
+/** A number of large notes that exceeds what one message or request can hold. */
 const LARGE_COUNT = 2_100;
 const largeNote = (i: number) => ({ reference: `L${i % 3}`, metadata: { [i]: 'v'.repeat(1_000) } });
 

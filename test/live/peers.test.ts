@@ -13,7 +13,7 @@ const SHORT = '--replicas 1 --turns 1 --seconds 1 --workloads callers --callers 
 
 // PostgreSQL takes part where it is installed, and TigerBeetle where TIGERBEETLE names its server.
 test(
-  'the peers that are present take their turns, and leave nothing behind',
+  'the installed peers run their rounds, and leave nothing behind',
   async () => {
     const folder = tempFolder(onTestFinished);
     chmodSync(folder, 0o711); // PostgreSQL may run as another user.

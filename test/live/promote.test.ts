@@ -95,7 +95,7 @@ function startLoad(client: EvenkeelClient, accounts: readonly bigint[]): Answere
   return answered;
 }
 
-/** Copies a server's folder, and gives the configuration of the copy. */
+/** Copies a server's folder, and returns the configuration file of the copy. */
 function copyOf(configFile: string): string {
   const folder = tempFolder(onTestFinished);
   cpSync(dirname(configFile), folder, { recursive: true });
@@ -466,7 +466,7 @@ test('a configuration that is mounted like a Kubernetes Secret is kept, and repl
   expectAllOk(await successor.createTransfers([payment(accounts[0]!, accounts[1]!, 1n)]));
 });
 
-test('a folder of 0.2.0 is promoted, and a server that joins it later in its turn', async ({
+test('a folder of 0.2.0 is promoted, and later so is a server that joins it', async ({
   skip,
 }) => {
   const lack = lackOfRelease(RELEASE_0_2);

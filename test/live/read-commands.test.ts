@@ -124,7 +124,7 @@ describe('replay', { timeout: 120_000 }, () => {
   }
   const balance = async () => (await evenkeel('balance', formatId(customerAccountId(9001)))).stdout;
 
-  it('books a transaction once, whatever file and line it stands in', async () => {
+  it('books a transaction once, whatever file and line it is in', async () => {
     const all = { code: 0, ok: true };
     const first = await replay(deposit!, withdrawal!, fee!);
     expect(first).toMatchObject({ ...all, booked: 3, existed: 0, balances_exact: 3 });
@@ -175,7 +175,7 @@ describe('replay', { timeout: 120_000 }, () => {
     expect(changed.stderr).toContain('amount_haler was 500, is 600');
   });
 
-  it('tells how the book stands when no server answers', async () => {
+  it('reports the state of the replay when no server answers', async () => {
     const file = join(folder, 'book.csv');
     const args = ['replay', file, '--servers', '127.0.0.1:1', '--wait', '0.2', '--json'];
     const { code, stdout, stderr } = await run(defer, args);

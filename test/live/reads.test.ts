@@ -20,7 +20,7 @@ const TRANSFERS = 200;
 /** Every server dies twice while it reads and books. */
 const KILLS = 6;
 const LEDGER = 978;
-/** Every so many transfers one is reserved first and then posted. */
+/** One transfer in 4 is first reserved and then posted. */
 const PENDING_EVERY = 4;
 
 /** What the test knows of an account. */

@@ -41,7 +41,7 @@ async function bookNotes(client: EvenkeelClient, load: Load, name: string) {
   return transfers.map(({ id }) => id);
 }
 
-test('a new server copies its units side by side from a follower, through kills and an erasure', async () => {
+test("a new server fetches its units' snapshots in parallel from a follower, through kills and an erasure", async () => {
   const limits = { logKeepBytes, snapshotBytesPerSecond: 2 ** 20 };
   const dataDir = tempFolder(onTestFinished);
   const cluster = await startCluster(onTestFinished, dataDir, { limits });
@@ -192,7 +192,7 @@ test.for([
   },
 );
 
-test('a founder whose configuration names only itself mends its books from servers that joined later', async () => {
+test('a founder whose configuration names only itself repairs its books from servers that joined later', async () => {
   const cluster = await startCluster(
     onTestFinished,
     tempFolder(onTestFinished),

@@ -47,7 +47,7 @@ interface Recipe<Name extends string> {
   readonly balances: Readonly<Record<NoInfer<Name>, bigint>>;
 }
 
-/** Lists every division of so many accounts into the units. The first has all in one unit. */
+/** Lists every way to divide `count` accounts among the units. The first has all in one unit. */
 function divisions(count: number): number[][] {
   if (count === 1) return [[0]];
   return divisions(count - 1).flatMap((units) => {

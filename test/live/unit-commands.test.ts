@@ -93,7 +93,7 @@ test(
 );
 
 test(
-  'status tells of bookings from clocks that were a day ahead, and leaves with 1 while no disk has room for others',
+  'status reports bookings from clocks that were a day ahead, and exits with 1 while no server has enough free disk space',
   async () => {
     const folder = tempFolder(onTestFinished);
     const dayMs = 86_400_000;

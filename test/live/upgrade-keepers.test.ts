@@ -18,7 +18,7 @@ async function runs(program: readonly string[], line: string): Promise<string> {
   return command.stdout;
 }
 
-test('a cluster of 0.2.0 gives up one of its two keepers, and the other is promoted', async ({
+test('a cluster of 0.2.0 gives up one of its two full replicas, and the other is promoted', async ({
   skip,
 }) => {
   const lack = lackOfRelease(RELEASE_0_2);

@@ -1,49 +1,55 @@
 import type { SmallPlans } from '../../sim/plan/draw.ts';
 
 /**
- * A bug is planted in a copy of the checkout, one at a time, to show that a test or the swarm finds
- * it.
+ * A deliberate bug (mutant). It is planted alone in a copy of the checkout, to show that a test or
+ * the swarm of random simulations finds it.
  */
 export interface Bug {
-  /** `--only` takes this name. */
+  /** The bug's name for `--only`. */
   readonly name: string;
-  /** The text says what goes wrong. */
+  /** Description of what goes wrong. */
   readonly fault: string;
   /**
-   * The function that holds the bug, such as `advanceCommit`, `Raft.tick` or `RaftLog.constructor`,
-   * wherever it lies. A class or folder before the name tells functions apart:
+   * Name of the function that gets the bug, in whichever file, such as `advanceCommit`, `Raft.tick`
+   * or `RaftLog.constructor`. A class or folder before the name resolves ambiguity:
    * `consensus/Log.append`.
    */
   readonly in: string;
-  /**
-   * This text stands once in the function, and should be as short as it can. White space doesn't
-   * count.
-   */
+  /** Source text that occurs exactly once in the function, ignoring white space. Keep it short. */
   readonly find: string;
-  /** The text is replaced by this, or else the whole statement that holds it is taken out. */
+  /** Replacement for `find`. If absent, the whole statement that contains `find` is removed. */
   readonly replace?: string;
 }
 
-/** One test must find this bug. */
+/** A bug that one named test must catch. */
 export interface TestBug extends Bug {
   /**
-   * The title of the test, without those of the blocks around it, or how all titles of a table of
-   * tests begin.
+   * The test's title without those of its `describe` blocks, or the common start of a table of
+   * tests' titles.
    */
   readonly test: string;
-  /** Tests are found by their titles. A suite that several files share names these files here. */
+  /**
+   * File name of the test, needed only for a suite that several files share. Other tests are found
+   * by title.
+   */
   readonly testFile?: string;
 }
 
-/** The swarm of random runs must find this bug. */
+/** A bug that the swarm of random simulations must catch. */
 export interface SwarmBug extends Bug {
-  /** One of the first seeds finds the bug within seconds, so that samples are drawn from these. */
+  /**
+   * Set if one of the first seeds finds the bug within seconds. `--sample` draws only from such
+   * bugs.
+   */
   readonly quick?: true;
-  /** Few plans have what this bug needs, so its hunt begins at a seed whose plan has. */
+  /** Seed at which the hunt starts, for a bug that few plans expose. */
   readonly firstSeed?: number;
-  /** The hunt has the small plans that `drill swarm` draws with this flag. */
+  /** Makes the hunt use the small plans that `drill swarm` draws with this flag. */
   readonly plans?: SmallPlans;
-  /** The hunt has only plans with notes. In all other hunts the plans lose their notes and blocks. */
+  /**
+   * Makes the hunt use only plans with notes. All other hunts strip notes and blocks from their
+   * plans.
+   */
   readonly notes?: true;
 }
 

@@ -16,8 +16,8 @@ const LEFT_OUT = new Set([
 ]);
 
 /**
- * Makes copies of the checkout to plant bugs in. They are gone when this process ends, if not
- * before.
+ * Makes copies of the checkout to plant bugs in. They are removed when this process exits, at the
+ * latest.
  */
 export function makeCopies(count: number): {
   readonly copies: readonly string[];
@@ -30,7 +30,7 @@ export function makeCopies(count: number): {
   return { copies, remove };
 }
 
-/** The copies share the packages of the checkout. */
+/** Copies the checkout. The copy shares the checkout's packages. */
 function copyCheckout(to: string): string {
   for (const name of readdirSync(ROOT)) {
     if (!LEFT_OUT.has(name)) cpSync(join(ROOT, name), join(to, name), { recursive: true });
@@ -39,7 +39,7 @@ function copyCheckout(to: string): string {
   return to;
 }
 
-/** Puts a bug into the copy. The returned function takes it out again. */
+/** Plants a bug in the copy, and returns a function that removes it. */
 export async function plant(
   { path, start, end, text }: Place,
   copy: string,

@@ -12,8 +12,8 @@ import {
 import type { Plan } from '../../sim/plan/plan.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 
-// The swarm starts this in a copy of the checkout that may be broken. The standard input lists runs
-// as a JSON array. Each run's result is printed as a line of JSON, until a check sees something.
+// The swarm starts this program in a copy of the checkout that may have a bug. It reads the runs
+// from stdin as a JSON array, and prints each run's result as a line of JSON, until a check fails.
 
 /** The seed draws a plan, and `calm` leaves out its faults. */
 export interface HuntRun {

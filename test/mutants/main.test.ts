@@ -16,7 +16,7 @@ it.each([
   [2, 'there is no bug', ['--only', 'nonsense']],
   [2, 'there is no bug', ['--swarm', '--only', 'nonsense']],
   [2, 'a number above 0', ['--swarm', '--minutes', 'ten']],
-])('leaves with %i and says %s for %j', (exit, said, args) => {
+])('exits with %i and says %s for %j', (exit, said, args) => {
   const { status, text } = mutants(...args);
   expect([status, text]).toEqual([exit, expect.stringContaining(said)]);
   expect(text).not.toMatch(/^\s+at /m);

@@ -1,6 +1,6 @@
-// Tests must find the bugs of `npm run mutants`, and the swarm of random runs must find those of
-// `--swarm`. A signal alone would not bring about the event 'exit', on which copies are removed and
-// processes ended.
+// Entry point of `npm run mutants`: tests must catch its bugs, or with `--swarm` random
+// simulations. Signals are turned into an exit, because only the 'exit' event removes the copies
+// and ends their processes.
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
 
 if (process.argv.includes('--swarm')) await import('./swarm-main.ts');

@@ -6,7 +6,7 @@ import { placesInCheckout, placesOf, problemsOf } from './place.ts';
 import { testFilesOf } from './test-files.ts';
 
 describe('each planted bug', () => {
-  it('finds its place in the code: say anew where the others go, or drop them', () => {
+  it('is found in the code: update or drop those that are not', () => {
     expect(problemsOf(placesInCheckout([...TEST_BUGS, ...SWARM_BUGS]))).toEqual([]);
   });
 
@@ -20,7 +20,7 @@ describe('each planted bug', () => {
   });
 });
 
-describe('the place of a bug', () => {
+describe('the location of a bug', () => {
   const SOURCES = {
     'a/one.ts':
       'class Log {\n  add(x) {\n    if (x)\n      this.sum(\n        x, 1);\n    return x;\n  }\n}',
@@ -34,18 +34,18 @@ describe('the place of a bug', () => {
     return text.slice(0, place.start) + place.text + text.slice(place.end);
   }
 
-  it('is found whatever the line breaks, and a whole statement goes', () => {
+  it('is found whatever the line breaks, and is a whole statement if nothing replaces it', () => {
     expect(planted({ in: 'Log.add', find: 'this.sum(x' })).toContain(
       'if (x)\n      ;\n    return x;',
     );
     expect(planted({ in: 'add', find: 'if (x)' })).toContain('{\n    ;\n    return x;');
   });
 
-  it('is the text alone where something replaces it', () => {
+  it('is only the text if something replaces it', () => {
     expect(planted({ in: 'sub', find: '-x', replace: 'x' })).toContain('(x) => { return x; }');
   });
 
-  it('may need a class or a folder, and is told when there is none', () => {
+  it('may need a class or a folder, and is reported if there is none', () => {
     expect(planted({ in: 'add', find: 'return x' })).toBe(
       'add (a/one.ts, b/two.ts) holds 2 times: return x',
     );

@@ -9,7 +9,7 @@ import { ROOT } from './copy.ts';
 const PLANTED_IN =
   /^(?:client|consensus|ledger|server|tools\/(?:backup|promote))\/(?!.*(?:\/testing\/|\.test\.|\.conformance\.)).*\.ts$/;
 
-/** The text replaces the characters from `start` to `end` of the file. */
+/** The edit that plants a bug: `text` replaces the characters from `start` to `end` of the file. */
 export interface Place {
   readonly path: string;
   readonly start: number;
@@ -17,7 +17,7 @@ export interface Place {
   readonly text: string;
 }
 
-/** A bug without a place has a text that says why. */
+/** Each bug's edit, or a message that says why its source text was not found. */
 export type Places = ReadonlyMap<Bug, Place | string>;
 
 export function placesInCheckout(bugs: readonly Bug[]): Places {

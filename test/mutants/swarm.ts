@@ -1,7 +1,7 @@
 /**
- * Bugs are planted one by one in a copy of the checkout, and the swarm hunts each: first a few runs
- * without faults, then runs with random ones, until a check sees the bug or its time is over. The
- * run that caught it must be clean in the unbroken tree.
+ * Plants bugs one by one in a copy of the checkout, and hunts each with the swarm: first a few runs
+ * without faults, then runs with random faults, until a check fails or the time budget is spent.
+ * The run that caught a bug must pass without it.
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { plant } from './copy.ts';
 import type { Caught, HuntRun } from './hunt-main.ts';
 import type { Place } from './place.ts';
 
-/** One process gets so many runs, which is more than any budget allows. */
+/** Number of runs given to one process: more than any time budget allows. */
 const SEEDS_MAX = 10_000;
 /** Broken code may loop for ever, so a process is ended this long after its budget. */
 const SECONDS_BEYOND = 30;
@@ -20,7 +20,7 @@ interface HuntOptions {
   /** Budgets are processor time, so that a busy machine decides nothing. */
   readonly budgetMs: number;
   readonly firstSeed: number;
-  /** Each hunt begins with so many runs without faults. */
+  /** Number of fault-free runs with which each hunt begins. */
   readonly calmSeeds: number;
 }
 

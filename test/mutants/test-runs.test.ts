@@ -12,7 +12,7 @@ const BUG: TestBug = {
 };
 
 // `npm run mutants` shows all the time that bugs are found out.
-it('tells a bug that no test finds out, and those that prove nothing', async () => {
+it('reports a bug that no test catches, and those that prove nothing', async () => {
   const outcomes = await findByTests(
     [
       { ...BUG, replace: '1 + Math.floor(size / 2)' },

@@ -1,6 +1,6 @@
 /**
- * Bugs are planted one by one in copies of the checkout, and only the test that must find one runs.
- * A test that stays green shows that one is missing.
+ * Plants bugs one by one in copies of the checkout, and runs only the test that must catch each. If
+ * that test still passes, coverage is missing.
  */
 import type { TestBug } from './bug.ts';
 import { makeCopies, plant } from './copy.ts';

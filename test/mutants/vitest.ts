@@ -23,10 +23,10 @@ interface Report {
   }[];
 }
 
-/** Tests that start real servers have a configuration of their own, and take this much longer. */
+/** Extra time for tests that start real servers, which have their own vitest configuration. */
 const LIVE_MS = 240_000;
 
-/** Runs the tests of a copy whose titles hold one of `names`. */
+/** Runs those tests in a copy of the checkout whose titles contain one of `names`. */
 export async function runTests(
   copy: string,
   files: readonly string[],

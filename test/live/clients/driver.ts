@@ -14,7 +14,7 @@ export type Programs = ReadonlyMap<ClientName, readonly string[]>;
 
 const DRIVERS = join(import.meta.dirname, 'drivers');
 
-/** Says why the suite can't run on this machine, or gives null. */
+/** Why the suite can't run on this machine, or null if it can. */
 export const LACK = LANGUAGES.map(lackOf).find(Boolean) ?? null;
 
 export async function buildDrivers(): Promise<Programs> {

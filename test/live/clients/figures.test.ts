@@ -1,4 +1,5 @@
-// Measures the figures of docs/reference/performance.md for all clients in one run, and prints them.
+// Takes the measurements of docs/reference/performance.md for all clients in one run, and prints
+// them.
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -59,7 +60,8 @@ describe.skipIf(LACK !== null)(
             },
           }),
         );
-        // The clients take turns, so that a slow minute hits all. The first round only warms up.
+        // The clients alternate, so that a slow minute affects all. The first round is only a
+        // warm-up.
         for (let round = 0; round <= ROUNDS; round += 1)
           for (const row of rows) {
             await row.driver.ask('ping');

@@ -58,8 +58,8 @@ export function pomOf(more = ''): string {
 }
 
 /**
- * Gives a project that has the library installed, from a copy of the files that it is made of. It is
- * kept until one of them changes, since an installation takes up to minutes.
+ * Returns the folder of a project with the library installed from a copy of its source files. The
+ * project is cached until one of them changes, because an installation can take minutes.
  */
 export async function projectOf(language: Language): Promise<string> {
   const own = new RegExp(`^(sdk/${language.toLowerCase()}/|proto/.*\\.proto$)`);
@@ -70,7 +70,8 @@ export async function projectOf(language: Language): Promise<string> {
   const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache');
   const root = join(cache, 'evenkeel-ci', `sdk-${language.toLowerCase()}`);
   const [project, stamp] = [join(root, 'project'), join(root, digest.digest('hex'))];
-  // Maven's repository is shared with other builds, so its project takes copies of the libraries.
+  // Maven's repository is shared with other builds, so the project has its own copies of the
+  // libraries.
   if (existsSync(stamp)) return project;
   rmSync(root, { recursive: true, force: true });
   mkdirSync(project, { recursive: true });

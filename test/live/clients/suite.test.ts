@@ -56,7 +56,7 @@ interface User {
   readonly accounts: readonly [bigint, bigint, ...bigint[]];
   /** Books 1 from the first account to the second, unless told otherwise. */
   pay(more?: Record<string, unknown>): Promise<string>;
-  /** The ledger has booked this much from the user's accounts. */
+  /** Returns the total posted debits of the user's accounts. */
   debits(): Promise<number>;
 }
 
@@ -518,7 +518,7 @@ scene(
     const { root, evenkeel, judge, provider, anonymous, cards } = await startGuarded(defer);
     await evenkeel(`init ${root}/other --server z=127.0.0.1`);
     const seen = [];
-    // So many processes at once would make each other look frozen.
+    // One client at a time: running all at once would make them look frozen.
     for (const name of CLIENTS) {
       const as = async <Seen>(options: DriverOptions, act: (user: User) => Promise<Seen>) => {
         const [user] = await usersOf(defer, judge, options, [name]);

@@ -44,9 +44,7 @@ console.log([agent.routingNumber, ...amounts].join(' '));`,
   ],
 } as const;
 
-/**
- * Tells why a test that needs the tool can't run here. Null if it can, as it must where CI runs.
- */
+/** Returns why a test that needs the tool can't run here, or null if it can, as it must in CI. */
 export function lackOf(tool: Tool): string | null {
   const isThere = spawnSync(tool, ['--version']).status === 0;
   if (isThere || process.env.CI !== undefined) return null;

@@ -11,7 +11,7 @@ import {
 import { expect, onTestFinished } from 'vitest';
 import type { Defer } from './defer.ts';
 
-/** A busy machine may take this long for what an idle one does at once. */
+/** Polling options with a timeout that is long enough for a busy machine. */
 export const PATIENCE = { timeout: 30_000, interval: 50 };
 
 const CHROMIUM = (process.env.PATH ?? '')

@@ -33,7 +33,7 @@ export interface Trial {
   readonly beside: (unit: number) => EvenkeelClient;
   /** Three different units. */
   readonly units: readonly [number, number, number];
-  /** The second of two concurrent calls begins this much later than the first. */
+  /** Delay between the starts of two concurrent calls. */
   readonly lagMs: number;
   /** The options of reads that must show one moment. */
   readonly oneMoment: { readonly consistent?: boolean };
@@ -176,7 +176,7 @@ export const HISTORIES: Readonly<Record<string, History>> = {
     return (await trial.one.accountBalance(a, timestamp)).debitsPending !== 0n;
   },
 
-  /** The id itself may be booked twice, for no unit sees both transfers. */
+  /** The id itself may be booked twice, because no unit sees both transfers. */
   async 'look-ups of an id that two units have booked differ'(trial) {
     const { a, b, c, d } = await fourAccounts(trial);
     const first = payment(a, c, 1n);

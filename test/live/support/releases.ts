@@ -13,7 +13,7 @@ export const PREVIOUS_RELEASE = RELEASE_0_4;
 /** Overrides of `startCluster` for servers up to 0.2.0, which have no `consensus.stallMs`. */
 export const SETTINGS_0_2 = { consensus: {} };
 
-/** Tells why a test that needs the release can't run here, or null if it can. */
+/** Returns why a test that needs the release can't run here, or null if it can. */
 export function lackOfRelease(commit: string): string | null {
   const isThere = spawnSync('git', ['cat-file', '-e', commit], { cwd: CHECKOUT }).status === 0;
   return isThere ? null : `this checkout lacks the history with commit ${commit}`;

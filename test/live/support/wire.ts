@@ -42,8 +42,8 @@ export class Wire {
   }
 
   /**
-   * Makes any call, for on the wire one of a single message is a stream like others. Leaves, as
-   * CANCELLED, after so many answers.
+   * Makes any call as a bidirectional stream, which is what a unary call is on the wire. Cancels it
+   * after `answersMax` responses.
    */
   call(path: string, messages: readonly Uint8Array[], answersMax = Infinity): Promise<Outcome> {
     return new Promise((resolve) => {
