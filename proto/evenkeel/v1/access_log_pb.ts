@@ -17,21 +17,21 @@ export const file_evenkeel_v1_access_log: GenFile = /*@__PURE__*/
  */
 export type ReadAccessLogRequest = Message<"evenkeel.v1.ReadAccessLogRequest"> & {
   /**
-   * "calls" or "refusals".
+   * The hash chain to read: "calls" or "refusals".
    *
    * @generated from field: string chain = 1;
    */
   chain: string;
 
   /**
-   * Empty for the first page.
+   * The previous page's `next_page_token`, or empty for the first page.
    *
    * @generated from field: string page_token = 2;
    */
   pageToken: string;
 
   /**
-   * Lines from before this time, in nanoseconds since 1970, may be left out. 0 gives all.
+   * A time in nanoseconds since 1970. Older lines may be left out. 0 returns all lines.
    *
    * @generated from field: uint64 timestamp_min = 3;
    */
@@ -76,14 +76,14 @@ export const ReadAccessLogResponseSchema: GenMessage<ReadAccessLogResponse> = /*
  */
 export type ListNotedHeadsRequest = Message<"evenkeel.v1.ListNotedHeadsRequest"> & {
   /**
-   * "calls" or "refusals".
+   * The hash chain to read: "calls" or "refusals".
    *
    * @generated from field: string chain = 1;
    */
   chain: string;
 
   /**
-   * Empty for the first page.
+   * The previous page's `next_page_token`, or empty for the first page.
    *
    * @generated from field: string page_token = 2;
    */
@@ -102,7 +102,8 @@ export const ListNotedHeadsRequestSchema: GenMessage<ListNotedHeadsRequest> = /*
  */
 export type ListNotedHeadsResponse = Message<"evenkeel.v1.ListNotedHeadsResponse"> & {
   /**
-   * At most 1 MiB of whole lines, each a noted head, byte for byte as they are stored and hashed.
+   * At most 1 MiB of whole lines, byte for byte as they are stored and hashed. Each records the
+   * head of another server's hash chain.
    *
    * @generated from field: bytes lines = 1;
    */
@@ -128,7 +129,8 @@ export const ListNotedHeadsResponseSchema: GenMessage<ListNotedHeadsResponse> = 
  */
 export type TrimAccessLogRequest = Message<"evenkeel.v1.TrimAccessLogRequest"> & {
   /**
-   * The name of a file. The caller has stored it and all before it. Nothing is deleted if there is no such file.
+   * The name of the newest file that the caller has stored, together with all files before it.
+   * Nothing is deleted if there is no such file.
    *
    * @generated from field: string stored_through = 1;
    */
@@ -147,7 +149,7 @@ export const TrimAccessLogRequestSchema: GenMessage<TrimAccessLogRequest> = /*@_
  */
 export type TrimAccessLogResponse = Message<"evenkeel.v1.TrimAccessLogResponse"> & {
   /**
-   * Oldest first. These files never change.
+   * The finished files that are left, oldest first. They never change.
    *
    * @generated from field: repeated evenkeel.v1.AccessLogFile files = 1;
    */
@@ -166,14 +168,15 @@ export const TrimAccessLogResponseSchema: GenMessage<TrimAccessLogResponse> = /*
  */
 export type AccessLogFile = Message<"evenkeel.v1.AccessLogFile"> & {
   /**
-   * The number of the first line in 15 digits, a hyphen, 16 hex digits that tell logs apart, and ".jsonl".
+   * The file's name: the number of its first line in 15 digits, a hyphen, 16 hex digits that
+   * identify the log, and ".jsonl".
    *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * ReadAccessLog gives the file's first page for this token.
+   * The token for which ReadAccessLog returns the file's first page.
    *
    * @generated from field: string page_token = 2;
    */
@@ -246,7 +249,7 @@ export type AccessLogHead = Message<"evenkeel.v1.AccessLogHead"> & {
   line: bigint;
 
   /**
-   * The SHA-256 of that line, as 64 hex digits.
+   * The SHA-256 of the newest line, as 64 hex digits.
    *
    * @generated from field: string hash = 2;
    */
@@ -261,17 +264,17 @@ export const AccessLogHeadSchema: GenMessage<AccessLogHead> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_access_log, 9);
 
 /**
- * Serves the answering server's access log, which records refused callers and the calls of operators,
- * auditors and administrators. Each server has its own log, with two hash chains (see
- * docs/reference/storage-formats.md). Calls fail with UNAVAILABLE (`access_log_failed`) if its files cannot be read,
- * and with RESOURCE_EXHAUSTED if they should be repeated later. Unknown fields are handled as in the service
- * Ledger.
+ * Serves the answering server's access log, which records refused callers and the calls of
+ * operators, auditors and administrators. Each server has its own log, with two hash chains:
+ * "calls" and "refusals" (see docs/reference/storage-formats.md). Calls fail with UNAVAILABLE
+ * (`access_log_failed`) if the log's files cannot be read, and with RESOURCE_EXHAUSTED if they
+ * should be repeated later. Unknown fields are handled as in the service Ledger.
  *
  * @generated from service evenkeel.v1.AccessLog
  */
 export const AccessLog: GenService<{
   /**
-   * Returns the lines of one chain, oldest first.
+   * Returns a page of the lines of one hash chain, oldest first.
    *
    * @generated from rpc evenkeel.v1.AccessLog.ReadAccessLog
    */
@@ -281,7 +284,8 @@ export const AccessLog: GenService<{
     output: typeof ReadAccessLogResponseSchema;
   },
   /**
-   * Returns the heads of the other servers' chains that this server has recorded, oldest first.
+   * Returns the heads (latest line number and hash) of the other servers' hash chains that this
+   * server has recorded, oldest first.
    *
    * @generated from rpc evenkeel.v1.AccessLog.ListNotedHeads
    */
@@ -291,7 +295,8 @@ export const AccessLog: GenService<{
     output: typeof ListNotedHeadsResponseSchema;
   },
   /**
-   * Returns the latest durable line of each chain, for another server to record.
+   * Returns the number and hash of the latest durable line of each hash chain, for another server
+   * to record.
    *
    * @generated from rpc evenkeel.v1.AccessLog.GetAccessLogHead
    */

@@ -13,7 +13,7 @@ export const file_evenkeel_v1_access: GenFile = /*@__PURE__*/
   fileDesc("ChhldmVua2VlbC92MS9hY2Nlc3MucHJvdG8SC2V2ZW5rZWVsLnYxIigKCUNvZGVSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNIqYBCgVHcmFudBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg4KBmxlZGdlchgDIAEoDRIlCgVjb2RlcxgEIAMoCzIWLmV2ZW5rZWVsLnYxLkNvZGVSYW5nZRIcChR0cmFuc2ZlcnNfcGVyX3NlY29uZBgFIAEoDRITCgtjb25uZWN0aW9ucxgGIAEoDSIPCg1XaG9BbUlSZXF1ZXN0IlQKDldob0FtSVJlc3BvbnNlEgwKBG5hbWUYASABKAkSEAoIaW5fZm9yY2UYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQiEwoRTGlzdEdyYW50c1JlcXVlc3QiyAEKEkxpc3RHcmFudHNSZXNwb25zZRIQCghpbl9mb3JjZRgBIAEoCBIRCglmb3VyX2V5ZXMYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQSIQoZY29uZmlndXJlZF9hZG1pbmlzdHJhdG9ycxgEIAMoCRIsCgd3YWl0aW5nGAUgAygLMhsuZXZlbmtlZWwudjEuV2FpdGluZ1JlcXVlc3QSGAoQZm91cl9leWVzX3N0cmljdBgGIAEoCCJbCg5XYWl0aW5nUmVxdWVzdBIOCgZudW1iZXIYASABKA0SDAoEdGV4dBgCIAEoCRIQCghhc2tlZF9ieRgDIAEoCRIZChFleHBpcmVzX3RpbWVzdGFtcBgEIAEoBiKyAQoQR3JhbnRSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0SJQoFY29kZXMYBCADKAsyFi5ldmVua2VlbC52MS5Db2RlUmFuZ2USHAoUdHJhbnNmZXJzX3Blcl9zZWNvbmQYBSABKA0SEwoLY29ubmVjdGlvbnMYBiABKA0iJAoRR3JhbnRSb2xlUmVzcG9uc2USDwoHY2hhbmdlZBgBIAEoCCJZChFSZXZva2VSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0iJQoSUmV2b2tlUm9sZVJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiNAoUUmVzZXJ2ZUxlZGdlclJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEgwKBHVuZG8YAiABKAgiKAoVUmVzZXJ2ZUxlZGdlclJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiPAoTRW5hYmxlUmlnaHRzUmVxdWVzdBISCgprZWVwX2xvY2FsGAEgASgIEhEKCWZvdXJfZXllcxgCIAEoCCInChRFbmFibGVSaWdodHNSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIIiAKDkFwcHJvdmVSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDSJMCg9BcHByb3ZlUmVzcG9uc2USDAoEdGV4dBgBIAEoCRIrCgZjaGFuZ2UYAiABKAsyGy5ldmVua2VlbC52MS5BcHByb3ZlZENoYW5nZSKOAQoOQXBwcm92ZWRDaGFuZ2USFwoPYWRkZWRfc2VydmVyX2lkGAEgASgNEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDRIkCgVtb3ZlcxgDIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRHb2FsEg8KB2tlZXBlcnMYBCADKA0SEAoIc3Vydml2ZXMYBSABKAkiMgoIVW5pdEdvYWwSDwoHdW5pdF9pZBgBIAEoDRIVCg10b19zZXJ2ZXJfaWRzGAIgAygNIh8KDVJlamVjdFJlcXVlc3QSDgoGbnVtYmVyGAEgASgNIh4KDlJlamVjdFJlc3BvbnNlEgwKBHRleHQYASABKAkiFQoTR2V0UmVhZGluZXNzUmVxdWVzdCJrChRHZXRSZWFkaW5lc3NSZXNwb25zZRIRCglzZXJ2ZXJfaWQYASABKA0SKAogc3BlYWtzX3BsYWludGV4dF9iZXlvbmRfbG9vcGJhY2sYAiABKAgSFgoOYWRtaW5pc3RyYXRvcnMYAyADKAkq+wEKCkFjY2Vzc1JvbGUSGwoXQUNDRVNTX1JPTEVfVU5TUEVDSUZJRUQQABIWChJBQ0NFU1NfUk9MRV9SRUFERVIQARIWChJBQ0NFU1NfUk9MRV9XUklURVIQAhIYChRBQ0NFU1NfUk9MRV9PUEVSQVRPUhADEhcKE0FDQ0VTU19ST0xFX0FVRElUT1IQBBIdChlBQ0NFU1NfUk9MRV9BRE1JTklTVFJBVE9SEAUSFgoSQUNDRVNTX1JPTEVfTEVOREVSEAYSGgoWQUNDRVNTX1JPTEVfQ09NUExJQU5DRRAHEhoKFkFDQ0VTU19ST0xFX09WRVJEUkFXRVIQCDLABQoGQWNjZXNzEkEKBldob0FtSRIaLmV2ZW5rZWVsLnYxLldob0FtSVJlcXVlc3QaGy5ldmVua2VlbC52MS5XaG9BbUlSZXNwb25zZRJNCgpMaXN0R3JhbnRzEh4uZXZlbmtlZWwudjEuTGlzdEdyYW50c1JlcXVlc3QaHy5ldmVua2VlbC52MS5MaXN0R3JhbnRzUmVzcG9uc2USSgoJR3JhbnRSb2xlEh0uZXZlbmtlZWwudjEuR3JhbnRSb2xlUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkdyYW50Um9sZVJlc3BvbnNlEk0KClJldm9rZVJvbGUSHi5ldmVua2VlbC52MS5SZXZva2VSb2xlUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJldm9rZVJvbGVSZXNwb25zZRJWCg1SZXNlcnZlTGVkZ2VyEiEuZXZlbmtlZWwudjEuUmVzZXJ2ZUxlZGdlclJlcXVlc3QaIi5ldmVua2VlbC52MS5SZXNlcnZlTGVkZ2VyUmVzcG9uc2USUwoMRW5hYmxlUmlnaHRzEiAuZXZlbmtlZWwudjEuRW5hYmxlUmlnaHRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkVuYWJsZVJpZ2h0c1Jlc3BvbnNlEkQKB0FwcHJvdmUSGy5ldmVua2VlbC52MS5BcHByb3ZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFwcHJvdmVSZXNwb25zZRJBCgZSZWplY3QSGi5ldmVua2VlbC52MS5SZWplY3RSZXF1ZXN0GhsuZXZlbmtlZWwudjEuUmVqZWN0UmVzcG9uc2USUwoMR2V0UmVhZGluZXNzEiAuZXZlbmtlZWwudjEuR2V0UmVhZGluZXNzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkdldFJlYWRpbmVzc1Jlc3BvbnNlQjQKC2V2ZW5rZWVsLnYxQgtBY2Nlc3NQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
 
 /**
- * Codes of accounts, 1 .. 65535. The range includes both.
+ * An inclusive range of account codes, within 1 to 65535.
  *
  * @generated from message evenkeel.v1.CodeRange
  */
@@ -51,28 +51,28 @@ export type Grant = Message<"evenkeel.v1.Grant"> & {
   role: AccessRole;
 
   /**
-   * The grant holds in this ledger. 0 = in all.
+   * The ledger in which the grant applies. 0 means all ledgers.
    *
    * @generated from field: uint32 ledger = 3;
    */
   ledger: number;
 
   /**
-   * The grant holds for accounts with these codes. None = for all.
+   * The account codes to which the grant applies. Empty means all codes.
    *
    * @generated from field: repeated evenkeel.v1.CodeRange codes = 4;
    */
   codes: CodeRange[];
 
   /**
-   * The transfers a second that each server accepts from this name. 0 means no limit.
+   * The maximum transfers per second that each server accepts from this name. 0 means no limit.
    *
    * @generated from field: uint32 transfers_per_second = 5;
    */
   transfersPerSecond: number;
 
   /**
-   * The connections that each server accepts from this name. 0 means no limit.
+   * The maximum number of connections that each server accepts from this name. 0 means no limit.
    *
    * @generated from field: uint32 connections = 6;
    */
@@ -104,7 +104,7 @@ export const WhoAmIRequestSchema: GenMessage<WhoAmIRequest> = /*@__PURE__*/
  */
 export type WhoAmIResponse = Message<"evenkeel.v1.WhoAmIResponse"> & {
   /**
-   * The name is empty for plaintext from another machine.
+   * The caller's name. Empty for a plaintext connection from another machine.
    *
    * @generated from field: string name = 1;
    */
@@ -116,7 +116,8 @@ export type WhoAmIResponse = Message<"evenkeel.v1.WhoAmIResponse"> & {
   inForce: boolean;
 
   /**
-   * Includes a grant for an administrator that the answering server's configuration names.
+   * The caller's grants, including one as administrator if the answering server's configuration
+   * names the caller as such.
    *
    * @generated from field: repeated evenkeel.v1.Grant grants = 3;
    */
@@ -158,7 +159,7 @@ export type ListGrantsResponse = Message<"evenkeel.v1.ListGrantsResponse"> & {
   fourEyes: boolean;
 
   /**
-   * Grants ascend by name, role and ledger.
+   * All grants, sorted by name, role and ledger.
    *
    * @generated from field: repeated evenkeel.v1.Grant grants = 3;
    */
@@ -177,8 +178,8 @@ export type ListGrantsResponse = Message<"evenkeel.v1.ListGrantsResponse"> & {
   waiting: WaitingRequest[];
 
   /**
-   * Whether four eyes also cover every grant and revoke, Survive, and the calls that move units. This begins
-   * with cluster version 19.
+   * Whether a second person's approval (four eyes) is also needed for every grant and revoke, for
+   * Survive, and for the calls that move units. This begins with cluster version 19.
    *
    * @generated from field: bool four_eyes_strict = 6;
    */
@@ -229,8 +230,8 @@ export const WaitingRequestSchema: GenMessage<WaitingRequest> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_access, 6);
 
 /**
- * The fields mean what those of Grant do. Readers and writers can be limited to ledgers and codes, and the
- * roles lender and compliance to ledgers.
+ * The fields have the same meaning as in Grant. The roles reader and writer can be limited to
+ * ledgers and account codes, and the roles lender and compliance to ledgers.
  *
  * @generated from message evenkeel.v1.GrantRoleRequest
  */
@@ -246,7 +247,7 @@ export type GrantRoleRequest = Message<"evenkeel.v1.GrantRoleRequest"> & {
   role: AccessRole;
 
   /**
-   * Each ledger gets a grant. None = one grant for all.
+   * The ledgers that each get a grant. Empty means one grant for all ledgers.
    *
    * @generated from field: repeated uint32 ledgers = 3;
    */
@@ -280,7 +281,7 @@ export const GrantRoleRequestSchema: GenMessage<GrantRoleRequest> = /*@__PURE__*
  */
 export type GrantRoleResponse = Message<"evenkeel.v1.GrantRoleResponse"> & {
   /**
-   * False if the name had these very grants.
+   * False if the name already had exactly these grants.
    *
    * @generated from field: bool changed = 1;
    */
@@ -309,7 +310,7 @@ export type RevokeRoleRequest = Message<"evenkeel.v1.RevokeRoleRequest"> & {
   role: AccessRole;
 
   /**
-   * Only the grants of these ledgers go. None = all grants of the role.
+   * The ledgers whose grants are revoked. Empty means all grants of the role.
    *
    * @generated from field: repeated uint32 ledgers = 3;
    */
@@ -352,7 +353,7 @@ export type ReserveLedgerRequest = Message<"evenkeel.v1.ReserveLedgerRequest"> &
   ledger: number;
 
   /**
-   * Let all writers book on the bank's accounts again.
+   * Undo the reservation, so that all writers can book on the bank's accounts again.
    *
    * @generated from field: bool undo = 2;
    */
@@ -371,7 +372,7 @@ export const ReserveLedgerRequestSchema: GenMessage<ReserveLedgerRequest> = /*@_
  */
 export type ReserveLedgerResponse = Message<"evenkeel.v1.ReserveLedgerResponse"> & {
   /**
-   * False if the ledger was already as asked.
+   * False if the ledger was already in the requested state.
    *
    * @generated from field: bool changed = 1;
    */
@@ -390,15 +391,16 @@ export const ReserveLedgerResponseSchema: GenMessage<ReserveLedgerResponse> = /*
  */
 export type EnableRightsRequest = Message<"evenkeel.v1.EnableRightsRequest"> & {
   /**
-   * Grant all roles to `local`: overdrawer only if all servers support it.
+   * Grant all roles to the caller `local` (plaintext on loopback). It gets overdrawer only if all
+   * servers support that role.
    *
    * @generated from field: bool keep_local = 1;
    */
   keepLocal: boolean;
 
   /**
-   * From now on a second person approves every grant and revoke, and changes of servers, of audit
-   * keys, of where units live and of what commits survive.
+   * From now on, require a second person's approval for every grant and revoke, and for changes of
+   * servers, audit keys, unit placements and the commit rule (Survive).
    *
    * @generated from field: bool four_eyes = 2;
    */
@@ -460,7 +462,8 @@ export type ApproveResponse = Message<"evenkeel.v1.ApproveResponse"> & {
   text: string;
 
   /**
-   * Set if the cluster goes on working after the answer. Cluster/GetTopology shows how far it is.
+   * The approved change, if the cluster continues with it in the background. Cluster/GetTopology
+   * shows the progress.
    *
    * @generated from field: evenkeel.v1.ApprovedChange change = 2;
    */
@@ -475,7 +478,7 @@ export const ApproveResponseSchema: GenMessage<ApproveResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_access, 16);
 
 /**
- * At most one of the fields is set.
+ * A change of the cluster that continues after its approval. At most one of the fields is set.
  *
  * @generated from message evenkeel.v1.ApprovedChange
  */
@@ -491,21 +494,21 @@ export type ApprovedChange = Message<"evenkeel.v1.ApprovedChange"> & {
   removedServerIds: number[];
 
   /**
-   * These units are to live on these servers. Some may be there already.
+   * The units to move, with their target servers. Some may be there already.
    *
    * @generated from field: repeated evenkeel.v1.UnitGoal moves = 3;
    */
   moves: UnitGoal[];
 
   /**
-   * These servers are to hold every unit.
+   * The servers that are to hold a full replica of all units.
    *
    * @generated from field: repeated uint32 keepers = 4;
    */
   keepers: number[];
 
   /**
-   * Commits are to outlive the loss of a `zone`, or of a `city`.
+   * The loss that commits are to survive: `zone` or `city`.
    *
    * @generated from field: string survives = 5;
    */
@@ -629,50 +632,51 @@ export const AccessRole = {
   UNSPECIFIED: 0,
 
   /**
-   * Looks up, queries and watches.
+   * May look up and query accounts and transfers, and watch events.
    *
    * @generated from enum value: ACCESS_ROLE_READER = 1;
    */
   READER: 1,
 
   /**
-   * Creates accounts and transfers.
+   * May create accounts and transfers.
    *
    * @generated from enum value: ACCESS_ROLE_WRITER = 2;
    */
   WRITER: 2,
 
   /**
-   * Changes servers, zones and ledgers, and sees crossings and trial balances.
+   * May change servers, zones and ledgers, and read cross-unit transfers (crossings) and trial
+   * balances.
    *
    * @generated from enum value: ACCESS_ROLE_OPERATOR = 3;
    */
   OPERATOR: 3,
 
   /**
-   * Seals, exports, and reads trial balances and the access log.
+   * May seal epochs, export audit bundles, and read trial balances and the access log.
    *
    * @generated from enum value: ACCESS_ROLE_AUDITOR = 4;
    */
   AUDITOR: 4,
 
   /**
-   * Grants and revokes, and changes audit keys.
+   * May grant and revoke roles, and change audit keys.
    *
    * @generated from enum value: ACCESS_ROLE_ADMINISTRATOR = 5;
    */
   ADMINISTRATOR: 5,
 
   /**
-   * Makes the calls of the service Bank. It creates no account or transfer of its own, but lets a writer
-   * book on the bank's accounts in a reserved ledger.
+   * May make the calls of the service Bank. The role does not allow creating accounts or transfers
+   * directly, but lets a writer book on the bank's accounts in a reserved ledger.
    *
    * @generated from enum value: ACCESS_ROLE_LENDER = 6;
    */
   LENDER: 6,
 
   /**
-   * Sets and lifts blocks, and erases notes.
+   * May set and lift account blocks (freezes), and erase transfer notes.
    *
    * @generated from enum value: ACCESS_ROLE_COMPLIANCE = 7;
    */
@@ -747,8 +751,9 @@ export const Access: GenService<{
     output: typeof ListGrantsResponseSchema;
   },
   /**
-   * Gives a name a role. The grant replaces one with the same name, role and ledger, and adds to all others.
-   * A cluster's first grant fails with FAILED_PRECONDITION (`servers_not_ready`) until all servers answer.
+   * Grants a role to a caller's name. The grant replaces one with the same name, role and ledger,
+   * and adds to all others. A cluster's first grant fails with FAILED_PRECONDITION
+   * (`servers_not_ready`) until all servers answer.
    *
    * @generated from rpc evenkeel.v1.Access.GrantRole
    */
@@ -758,8 +763,8 @@ export const Access: GenService<{
     output: typeof GrantRoleResponseSchema;
   },
   /**
-   * Takes a role away, with effect on open streams too. Fails with FAILED_PRECONDITION: `last_administrator`,
-   * `granted_everywhere` or `configured_administrator`.
+   * Revokes a role, with effect on open streams too. Fails with FAILED_PRECONDITION:
+   * `last_administrator`, `granted_everywhere` or `configured_administrator`.
    *
    * @generated from rpc evenkeel.v1.Access.RevokeRole
    */
@@ -769,10 +774,11 @@ export const Access: GenService<{
     output: typeof RevokeRoleResponseSchema;
   },
   /**
-   * Reserves a ledger for the bank, or opens it again. While rights are in force, only the service Bank, and
-   * writers that are also lenders there, can then create the bank's accounts, book on those that hold its
-   * state, or close and unlock deposits. The calls of Bank that book need the role lender there. Fails with
-   * FAILED_PRECONDITION (`release_too_old`) before cluster version 26.
+   * Reserves a ledger for the bank, or undoes the reservation. While rights are enforced, only the
+   * service Bank, and writers that are also lenders in that ledger, can then create the bank's
+   * accounts, book on the accounts that hold its state, or close and unlock deposits. The calls of
+   * Bank that book need the role lender in that ledger. Fails with FAILED_PRECONDITION
+   * (`release_too_old`) before cluster version 26.
    *
    * @generated from rpc evenkeel.v1.Access.ReserveLedger
    */
@@ -793,9 +799,9 @@ export const Access: GenService<{
     output: typeof EnableRightsResponseSchema;
   },
   /**
-   * Carries out a request that somebody else has made. If that fails, the request keeps waiting. Fails with
-   * NOT_FOUND (`request_unknown`), or with PERMISSION_DENIED for the caller's own request (`own_request`) and
-   * if either person is `local`.
+   * Approves and carries out a waiting request that another person has made (four eyes). If that
+   * fails, the request keeps waiting. Fails with NOT_FOUND (`request_unknown`), or with
+   * PERMISSION_DENIED for the caller's own request (`own_request`) and if either person is `local`.
    *
    * @generated from rpc evenkeel.v1.Access.Approve
    */

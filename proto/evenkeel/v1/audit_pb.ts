@@ -81,21 +81,22 @@ export type GetAuditKeysResponse = Message<"evenkeel.v1.GetAuditKeysResponse"> &
   zone: string;
 
   /**
-   * The key that the answering server signs with, as C2SP's vkey.
+   * The public key that the answering server signs with, as a C2SP vkey.
    *
    * @generated from field: string cosigner_key = 4;
    */
   cosignerKey: string;
 
   /**
-   * The keys of all logs, log 0 first, and of bundles, for each generation of secrets that the answering server has.
+   * The public keys of all logs, log 0 first, and of audit bundles, for each generation of secrets
+   * that the answering server has.
    *
    * @generated from field: repeated string log_keys = 5;
    */
   logKeys: string[];
 
   /**
-   * The number of lines in the server's secret file.
+   * The number of key generations, one for each line in the server's secret file.
    *
    * @generated from field: uint32 generations = 6;
    */
@@ -121,7 +122,7 @@ export const GetAuditKeysResponseSchema: GenMessage<GetAuditKeysResponse> = /*@_
  */
 export type SealRequest = Message<"evenkeel.v1.SealRequest"> & {
   /**
-   * An epoch that was taken before. 0 takes a new one.
+   * An existing epoch to seal. 0 starts a new one.
    *
    * @generated from field: uint32 epoch = 1;
    */
@@ -220,8 +221,8 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
   } | { case: undefined; value?: undefined };
 
   /**
-   * The start of the period. If absent, the period starts with the books, or at the horizon once records are
-   * archived. `fromEpoch` in bundle.json says where.
+   * The start of the period. If absent, the period starts with the first record, or at the archive
+   * horizon once records are archived. `fromEpoch` in bundle.json gives the actual start.
    *
    * @generated from field: evenkeel.v1.ExportPoint from = 8;
    */
@@ -250,9 +251,9 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
   notes: boolean;
 
   /**
-   * With the scope `transfer`: its entries from a backup, one for each unit, after a request without them was
-   * refused with FAILED_PRECONDITION (`archived`). An entry that is not in the unit's log fails with
-   * INVALID_ARGUMENT (`backup_foreign`).
+   * With the scope `transfer`: the archived transfer's log entries from a backup, one for each
+   * unit. Send them after a request without them was refused with FAILED_PRECONDITION (`archived`).
+   * An entry that is not in the unit's log fails with INVALID_ARGUMENT (`backup_foreign`).
    *
    * @generated from field: repeated evenkeel.v1.ArchivedEntry archived = 12;
    */
@@ -283,14 +284,15 @@ export type ArchivedEntry = Message<"evenkeel.v1.ArchivedEntry"> & {
   leaf: bigint;
 
   /**
-   * The salt and the record.
+   * The entry's bytes: the salt and the record.
    *
    * @generated from field: bytes entry = 3;
    */
   entry: Uint8Array;
 
   /**
-   * The 256 leaf hashes of the entry's tile. They may be left out if the tile holds a seal.
+   * The 256 leaf hashes of the Merkle tree's tile that contains the entry. They may be left out if
+   * the tile contains a seal.
    *
    * @generated from field: bytes tile = 4;
    */
@@ -337,8 +339,8 @@ export const ExportPointSchema: GenMessage<ExportPoint> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 8);
 
 /**
- * The next piece of a file. A file may be empty, and pieces of different files may alternate. The last piece
- * belongs to MANIFEST, without which the bundle is incomplete.
+ * The next chunk of a file. A file may be empty, and chunks of different files may alternate. The
+ * last chunk belongs to MANIFEST, without which the bundle is incomplete.
  *
  * @generated from message evenkeel.v1.ExportResponse
  */
@@ -362,35 +364,38 @@ export const ExportResponseSchema: GenMessage<ExportResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 9);
 
 /**
- * Both fields are left out for the first cut of a backup.
+ * Asks for the next increment (cut) of a backup. `cluster_id` and `from_epoch` are left out for the
+ * first.
  *
  * @generated from message evenkeel.v1.BackupRequest
  */
 export type BackupRequest = Message<"evenkeel.v1.BackupRequest"> & {
   /**
-   * The backup so far is of this cluster.
+   * The id of the cluster that the existing backup belongs to.
    *
    * @generated from field: string cluster_id = 1;
    */
   clusterId: string;
 
   /**
-   * The backup so far ends with this epoch, and only later records are sent.
+   * The epoch with which the existing backup ends. Only later records are sent.
    *
    * @generated from field: uint32 from_epoch = 2;
    */
   fromEpoch: number;
 
   /**
-   * A hint: send settings.json too. Callers up to 0.2.0 would refuse that file.
+   * Also send settings.json, which callers up to release 0.2.0 would refuse. A hint: older servers
+   * ignore it.
    *
    * @generated from field: bool with_settings = 1001;
    */
   withSettings: boolean;
 
   /**
-   * A hint: the cut counts as stored only after ConfirmBackup. Without it, as for callers up to 0.4.0, it
-   * counts once it is sent.
+   * The caller will call ConfirmBackup, and the cut counts as stored only then. Without this field,
+   * as for callers up to release 0.4.0, the cut counts once it is sent. A hint: older servers
+   * ignore it.
    *
    * @generated from field: bool will_confirm = 1002;
    */
@@ -446,7 +451,8 @@ export type ExportUnitRequest = Message<"evenkeel.v1.ExportUnitRequest"> & {
   unit: number;
 
   /**
-   * What is needed, in a form that is internal to the servers. The last pieces have no path, and hold the answer.
+   * The request, in a form that is internal to the servers. The last chunks of the stream have no
+   * path, and hold the response.
    *
    * @generated from field: bytes question = 2;
    */
@@ -478,7 +484,7 @@ export const RotateKeysRequestSchema: GenMessage<RotateKeysRequest> = /*@__PURE_
  */
 export type RotateKeysResponse = Message<"evenkeel.v1.RotateKeysResponse"> & {
   /**
-   * The first line of the secret file is generation 0.
+   * The key generation now in use. The first line of the secret file is generation 0.
    *
    * @generated from field: uint32 generation = 1;
    */
@@ -543,7 +549,7 @@ export const CosignRequestSchema: GenMessage<CosignRequest> = /*@__PURE__*/
  */
 export type CosignResponse = Message<"evenkeel.v1.CosignResponse"> & {
   /**
-   * Each head has its cosignature, in order.
+   * One cosignature for each head, in the order of the request.
    *
    * @generated from field: repeated evenkeel.v1.Cosignature cosignatures = 1;
    */
@@ -562,22 +568,22 @@ export const CosignResponseSchema: GenMessage<CosignResponse> = /*@__PURE__*/
  */
 export type Cosignature = Message<"evenkeel.v1.Cosignature"> & {
   /**
-   * The signature line of a note. Empty if this server has not reached that size, or has computed another
-   * root.
+   * The signature line for a C2SP signed note. Empty if this server's log has not reached the
+   * head's size, or has another root there.
    *
    * @generated from field: string line = 1;
    */
   line: string;
 
   /**
-   * This server has computed another root, so one of the two servers is wrong.
+   * True if this server has computed another root, so one of the two servers is wrong.
    *
    * @generated from field: bool differs = 2;
    */
   differs: boolean;
 
   /**
-   * The key of the server that signed, as C2SP's vkey.
+   * The public key of the server that signed, as a C2SP vkey.
    *
    * @generated from field: string key = 3;
    */
@@ -604,7 +610,7 @@ export const CosignatureSchema: GenMessage<Cosignature> = /*@__PURE__*/
  */
 export type GetSealHeadsRequest = Message<"evenkeel.v1.GetSealHeadsRequest"> & {
   /**
-   * The most urgent epoch comes first. The answer may leave out later ones.
+   * The epochs, the most urgent first. The response may leave out the less urgent ones.
    *
    * @generated from field: repeated uint32 epochs = 1;
    */
@@ -623,21 +629,21 @@ export const GetSealHeadsRequestSchema: GenMessage<GetSealHeadsRequest> = /*@__P
  */
 export type GetSealHeadsResponse = Message<"evenkeel.v1.GetSealHeadsResponse"> & {
   /**
-   * Entries of the log of epochs, in which the head of a unit has the size 0 if it is not known.
+   * Entries of the log of epochs (log 0). In them, a unit's head has the size 0 if it is not known.
    *
    * @generated from field: repeated bytes entries = 1;
    */
   entries: Uint8Array[];
 
   /**
-   * How many keys the log of each unit has had, from unit 1 on; 0 if that is not known.
+   * For each unit from 1 on, the number of keys that its log has had, or 0 if that is not known.
    *
    * @generated from field: repeated uint32 generations = 2;
    */
   generations: number[];
 
   /**
-   * One of this server's units has records that no seal covers.
+   * True if one of this server's units has records that no seal covers yet.
    *
    * @generated from field: bool has_news = 3;
    */
@@ -682,14 +688,16 @@ export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> 
   messageDesc(file_evenkeel_v1_audit, 23);
 
 /**
- * Serves the audit logs, with which auditors can check the books without trusting the servers.
- * docs/reference/audit-format.md specifies them. Log 0 records the epochs, and log n belongs to unit n. A
- * server that keeps no audit logs answers FAILED_PRECONDITION (`audit_off`). Unknown fields are handled as in
- * the service Ledger.
+ * Serves the tamper-evident audit logs, with which auditors can check the books without trusting
+ * the servers. docs/reference/audit-format.md specifies them. Log 0 records the epochs (numbered
+ * consistent cuts through all units), and log n belongs to unit n. A server that keeps no audit
+ * logs answers FAILED_PRECONDITION (`audit_off`). Unknown fields are handled as in the service
+ * Ledger.
  *
- * Every server has log 0. One that is still catching up answers Seal, Export, Backup and RotateKeys with
- * UNAVAILABLE (`not_keeper`). The checkpoint of a unit that a server lacks is answered with UNAVAILABLE
- * (`no_copy`). The trailer `evenkeel-servers` then lists the servers to ask.
+ * Every server has log 0. A server that is still catching up answers Seal, Export, Backup and
+ * RotateKeys with UNAVAILABLE (`not_keeper`). A request for the checkpoint of a unit of which the
+ * server has no replica fails with UNAVAILABLE (`no_copy`). The trailer `evenkeel-servers` then
+ * lists the servers to ask.
  *
  * @generated from service evenkeel.v1.Audit
  */
@@ -715,8 +723,9 @@ export const Audit: GenService<{
     output: typeof GetAuditKeysResponseSchema;
   },
   /**
-   * Seals a new epoch, and waits until this server has checkpoints of its logs that cover it, signed by two
-   * zones. Fails with UNAVAILABLE if that takes too long; what was sealed stays sealed.
+   * Seals a new epoch (records a consistent snapshot of all units' balances), and waits until this
+   * server has checkpoints of its logs that cover it, signed by two zones. Fails with UNAVAILABLE
+   * if that takes too long; what was sealed stays sealed.
    *
    * @generated from rpc evenkeel.v1.Audit.Seal
    */
@@ -741,9 +750,9 @@ export const Audit: GenService<{
     output: typeof ExportResponseSchema;
   },
   /**
-   * Seals a new epoch, and streams the files of its cut for `evenkeel backup` (see docs/reference/storage-formats.md).
-   * Fails as Export does, and with INVALID_ARGUMENT (`backup_foreign`) if the existing backup belongs to
-   * another cluster.
+   * Seals a new epoch, and streams the files of that consistent cut for `evenkeel backup` (see
+   * docs/reference/storage-formats.md). Fails as Export does, and with INVALID_ARGUMENT
+   * (`backup_foreign`) if the existing backup belongs to another cluster.
    *
    * @generated from rpc evenkeel.v1.Audit.Backup
    */
@@ -753,7 +762,7 @@ export const Audit: GenService<{
     output: typeof ExportResponseSchema;
   },
   /**
-   * Tells the cluster that a cut is stored whole, so that its rows may be archived.
+   * Reports that a cut from Backup is stored completely, so that its rows may be archived.
    *
    * @generated from rpc evenkeel.v1.Audit.ConfirmBackup
    */
@@ -763,8 +772,8 @@ export const Audit: GenService<{
     output: typeof ConfirmBackupResponseSchema;
   },
   /**
-   * Streams what another server needs of one unit for Export or Backup. Fails with UNAVAILABLE if this server has
-   * no replica of the unit.
+   * Streams the data of one unit that another server needs for Export or Backup. Fails with
+   * UNAVAILABLE if this server has no replica of the unit.
    *
    * @generated from rpc evenkeel.v1.Audit.ExportUnit
    */
@@ -796,8 +805,9 @@ export const Audit: GenService<{
     output: typeof CosignResponseSchema;
   },
   /**
-   * Tells another server the heads of the units' logs at the seals of some epochs, as far as this one knows
-   * them. A server that lacks units makes its log of epochs from the heads on which two zones agree.
+   * Returns to another server the heads of the units' logs at the seals of the given epochs, as far
+   * as this server knows them. A server without a replica of every unit builds its log of epochs
+   * from the heads on which two zones agree.
    *
    * @generated from rpc evenkeel.v1.Audit.GetSealHeads
    */

@@ -38,7 +38,8 @@ export type OpenAccountRequest = Message<"evenkeel.v1.OpenAccountRequest"> & {
   name: string;
 
   /**
-   * Opens the account again if CloseAccount has closed it. Without this, that is `account_closed`.
+   * Reopen the account if CloseAccount has closed it. Otherwise a closed account is refused with
+   * `account_closed`.
    *
    * @generated from field: bool reopen = 4;
    */
@@ -101,7 +102,8 @@ export type CloseAccountRequest = Message<"evenkeel.v1.CloseAccountRequest"> & {
   customer: string;
 
   /**
-   * This account of the same ledger gets the money. Empty means the institution's cash.
+   * The account that receives the balance, in the same ledger. Empty means the institution's cash
+   * account.
    *
    * @generated from field: string to = 3;
    */
@@ -142,7 +144,7 @@ export type CloseAccountResponse = Message<"evenkeel.v1.CloseAccountResponse"> &
   day: string;
 
   /**
-   * The last interest of an overdraft, which was taken before the rest was paid out.
+   * The last interest of an overdraft, which was deducted before the rest was paid out.
    *
    * @generated from field: string interest = 5;
    */
@@ -203,42 +205,43 @@ export type GetCustomerResponse = Message<"evenkeel.v1.GetCustomerResponse"> & {
   message: string;
 
   /**
-   * The current account.
+   * The id of the current account.
    *
    * @generated from field: string account_id = 3;
    */
   accountId: string;
 
   /**
-   * Its posted credits less its posted debits, without an overdraft limit.
+   * The current account's posted credits less its posted debits, without an overdraft limit.
    *
    * @generated from field: string balance = 4;
    */
   balance: string;
 
   /**
-   * Its balance and limit, less holds and blocked amounts, or 0 if that is negative, its debits are blocked or it is closed.
+   * The current account's balance and overdraft limit, less holds and blocked amounts. 0 if that is
+   * negative, or the account is closed or blocked for debits.
    *
    * @generated from field: string available = 5;
    */
   available: string;
 
   /**
-   * Ascending by number, with those that are closed.
+   * The customer's deposits, including closed ones, ascending by number.
    *
    * @generated from field: repeated evenkeel.v1.DepositInfo deposits = 6;
    */
   deposits: DepositInfo[];
 
   /**
-   * The current account is closed.
+   * True if the current account is closed.
    *
    * @generated from field: bool closed = 7;
    */
   closed: boolean;
 
   /**
-   * The current account may be overdrawn by this much.
+   * The amount by which the current account may be overdrawn.
    *
    * @generated from field: string overdraft_limit = 8;
    */
@@ -267,21 +270,22 @@ export type SetOverdraftRequest = Message<"evenkeel.v1.SetOverdraftRequest"> & {
   customer: string;
 
   /**
-   * The account may be overdrawn by this much from now on.
+   * The amount by which the account may be overdrawn from now on.
    *
    * @generated from field: string limit = 3;
    */
   limit: string;
 
   /**
-   * The loan product whose terms give the interest. The default is the account's, or else the institution's only one.
+   * The loan product whose terms determine the interest. The default is the account's product, or
+   * else the institution's only loan product.
    *
    * @generated from field: uint32 product = 4;
    */
   product: number;
 
   /**
-   * With an id, a repeat changes nothing even after a later order. It may be left out.
+   * An optional idempotency key. With it, a repeat changes nothing even after a later SetOverdraft.
    *
    * @generated from field: string id = 5;
    */
@@ -296,7 +300,7 @@ export const SetOverdraftRequestSchema: GenMessage<SetOverdraftRequest> = /*@__P
   messageDesc(file_evenkeel_v1_bank, 6);
 
 /**
- * The account as it stands after the order.
+ * The state of the account after the call.
  *
  * @generated from message evenkeel.v1.SetOverdraftResponse
  */
@@ -329,7 +333,8 @@ export type SetOverdraftResponse = Message<"evenkeel.v1.SetOverdraftResponse"> &
   balance: string;
 
   /**
-   * 0 if no order has given the account a limit.
+   * The loan product that determines the interest. 0 if the account has never had an overdraft
+   * limit.
    *
    * @generated from field: uint32 product = 6;
    */
@@ -360,7 +365,7 @@ export type GetStatementRequest = Message<"evenkeel.v1.GetStatementRequest"> & {
   ledger: number;
 
   /**
-   * Give either this or `name`.
+   * The account's id. Set either this or `name`.
    *
    * @generated from field: string account_id = 2;
    */
@@ -374,28 +379,29 @@ export type GetStatementRequest = Message<"evenkeel.v1.GetStatementRequest"> & {
   name: string;
 
   /**
-   * The default is the start of the month of `to_day`.
+   * The first business day of the statement. The default is the start of the month of `to_day`.
    *
    * @generated from field: string from_day = 4;
    */
   fromDay: string;
 
   /**
-   * The default is today, which is also the latest.
+   * The last business day of the statement. The default is today, which is also the latest allowed.
    *
    * @generated from field: string to_day = 5;
    */
   toDay: string;
 
   /**
-   * At most 100 lines, which is also the default.
+   * The maximum number of lines in a page, up to 100, which is also the default.
    *
    * @generated from field: uint32 limit = 6;
    */
   limit: number;
 
   /**
-   * The `next_page_token` of the page before. Send the `from_day` and `to_day` of that response with it.
+   * The previous page's `next_page_token`. Send the `from_day` and `to_day` of that response with
+   * it.
    *
    * @generated from field: string page_token = 7;
    */
@@ -410,7 +416,7 @@ export const GetStatementRequestSchema: GenMessage<GetStatementRequest> = /*@__P
   messageDesc(file_evenkeel_v1_bank, 8);
 
 /**
- * All fields but the lines are of the whole period, on every page.
+ * One page of a statement. All fields except `lines` describe the whole period, on every page.
  *
  * @generated from message evenkeel.v1.GetStatementResponse
  */
@@ -448,14 +454,15 @@ export type GetStatementResponse = Message<"evenkeel.v1.GetStatementResponse"> &
   toDay: string;
 
   /**
-   * The last day is closed, so nothing can be added.
+   * True if the last day is closed, so that the statement cannot change.
    *
    * @generated from field: bool final = 7;
    */
   final: boolean;
 
   /**
-   * Credits are positive. An overdraft limit is not part of a balance.
+   * The balance at the start of the period. Credits are positive. An overdraft limit is not part of
+   * a balance.
    *
    * @generated from field: string opening_balance = 8;
    */
@@ -467,7 +474,7 @@ export type GetStatementResponse = Message<"evenkeel.v1.GetStatementResponse"> &
   closingBalance: string;
 
   /**
-   * The available balance at the end, with the overdraft limit.
+   * The available balance at the end of the period, including the overdraft limit.
    *
    * @generated from field: string available = 10;
    */
@@ -513,7 +520,7 @@ export type StatementLine = Message<"evenkeel.v1.StatementLine"> & {
   valueDay: string;
 
   /**
-   * Credits are positive.
+   * The amount booked. Credits are positive.
    *
    * @generated from field: string amount = 3;
    */
@@ -539,20 +546,22 @@ export type StatementLine = Message<"evenkeel.v1.StatementLine"> & {
   code: number;
 
   /**
-   * The bank's words for one of its own bookings, such as `Interest, deposit 1`.
+   * The description of a booking that the bank made itself, such as `Interest, deposit 1`.
    *
    * @generated from field: string description = 7;
    */
   description: string;
 
   /**
-   * These two are from the note.
+   * The reference from the transfer's note.
    *
    * @generated from field: string reference = 8;
    */
   reference: string;
 
   /**
+   * The text from the transfer's note.
+   *
    * @generated from field: string text = 9;
    */
   text: string;
@@ -563,19 +572,21 @@ export type StatementLine = Message<"evenkeel.v1.StatementLine"> & {
   noteErased: boolean;
 
   /**
-   * The other party's name and account number, as far as they are known.
+   * The counterparty's name, if it is known.
    *
    * @generated from field: string other_name = 11;
    */
   otherName: string;
 
   /**
+   * The counterparty's account number, if it is known.
+   *
    * @generated from field: string other_number = 12;
    */
   otherNumber: string;
 
   /**
-   * Empty unless the other account is a customer's.
+   * The id of the transfer's other account. Empty unless that is a customer's account.
    *
    * @generated from field: string other_account_id = 13;
    */
@@ -599,7 +610,7 @@ export type OpenDepositRequest = Message<"evenkeel.v1.OpenDepositRequest"> & {
   ledger: number;
 
   /**
-   * The customer must have a current account.
+   * The customer's party number. The customer must have a current account.
    *
    * @generated from field: string customer = 2;
    */
@@ -618,14 +629,14 @@ export type OpenDepositRequest = Message<"evenkeel.v1.OpenDepositRequest"> & {
   product: number;
 
   /**
-   * This much is taken from the current account. A term deposit needs it.
+   * The amount to move in from the current account. Required for a term deposit.
    *
    * @generated from field: string amount = 5;
    */
   amount: string;
 
   /**
-   * Makes it a term deposit, which is paid out or renewed on this day.
+   * The maturity day, on which the deposit is paid out or renewed. Setting it makes a term deposit.
    *
    * @generated from field: string until = 6;
    */
@@ -639,15 +650,15 @@ export type OpenDepositRequest = Message<"evenkeel.v1.OpenDepositRequest"> & {
   rate: string;
 
   /**
-   * The term deposit follows its product's rates, as savings do.
+   * Let the term deposit follow its product's rates, as savings do.
    *
    * @generated from field: bool variable = 8;
    */
   variable: boolean;
 
   /**
-   * At each maturity the term begins again, at the product's rate of that day: with `all` that the deposit has, or
-   * with its `principal` alone. Empty means that it is paid out.
+   * What renews at each maturity, at the product's rate of that day: `all` of the balance, or its
+   * `principal` alone. Empty means that the deposit is paid out.
    *
    * @generated from field: string renew = 9;
    */
@@ -708,14 +719,14 @@ export type DepositInfo = Message<"evenkeel.v1.DepositInfo"> & {
   accountId: string;
 
   /**
-   * The first day that earns interest. An imported deposit has that of the other system.
+   * The first day that earns interest. For an imported deposit, its first day in the other system.
    *
    * @generated from field: string first_day = 4;
    */
   firstDay: string;
 
   /**
-   * The day on which the running term ends. Empty for savings.
+   * The maturity day of the current term. Empty for savings.
    *
    * @generated from field: string until = 5;
    */
@@ -729,7 +740,7 @@ export type DepositInfo = Message<"evenkeel.v1.DepositInfo"> & {
   rate: string;
 
   /**
-   * The rate does not follow the product's.
+   * True if the rate is fixed, and does not follow the product's.
    *
    * @generated from field: bool fixed = 7;
    */
@@ -741,49 +752,50 @@ export type DepositInfo = Message<"evenkeel.v1.DepositInfo"> & {
   balance: string;
 
   /**
-   * This much can be taken out now. A running term deposit has 0.
+   * The amount that can be withdrawn now. 0 for a running term deposit.
    *
    * @generated from field: string available = 9;
    */
   available: string;
 
   /**
-   * The closed days that are not posted have earned this much, before tax.
+   * The interest of closed days that is not posted yet, before tax.
    *
    * @generated from field: string accrued = 10;
    */
   accrued: string;
 
   /**
-   * Empty once nothing more will be posted.
+   * The day of the next interest posting. Empty once nothing more will be posted.
    *
    * @generated from field: string next_posting_day = 11;
    */
   nextPostingDay: string;
 
   /**
-   * Set once the deposit is closed.
+   * How the deposit was closed. Not set while it is open.
    *
    * @generated from field: evenkeel.v1.DepositEnding ending = 12;
    */
   ending?: DepositEnding | undefined;
 
   /**
-   * `all`, `principal`, or empty for a deposit that does not renew.
+   * What renews at maturity: `all` or `principal`. Empty for a deposit that does not renew.
    *
    * @generated from field: string renew = 13;
    */
   renew: string;
 
   /**
-   * The running term began on this day by a renewal. Empty in the first term.
+   * The day on which a renewal began the current term. Empty in the first term.
    *
    * @generated from field: string renewed_day = 14;
    */
   renewedDay: string;
 
   /**
-   * Closing that term costs no penalty up to and including this day.
+   * The last day of the grace period after a renewal. Closing up to and including this day costs no
+   * penalty.
    *
    * @generated from field: string grace_until = 15;
    */
@@ -797,7 +809,8 @@ export type DepositInfo = Message<"evenkeel.v1.DepositInfo"> & {
   closing?: DepositClosing | undefined;
 
   /**
-   * Its opening or import was refused or broke off. A repeat completes it.
+   * True if the deposit's opening or import was refused or interrupted. Repeating that call
+   * completes it.
    *
    * @generated from field: bool unopened = 17;
    */
@@ -821,13 +834,15 @@ export type DepositClosing = Message<"evenkeel.v1.DepositClosing"> & {
   day: string;
 
   /**
-   * The interest that is yet to be posted, and the tax on it.
+   * The interest that is yet to be posted.
    *
    * @generated from field: string interest = 2;
    */
   interest: string;
 
   /**
+   * The tax on `interest`.
+   *
    * @generated from field: string tax = 3;
    */
   tax: string;
@@ -838,7 +853,8 @@ export type DepositClosing = Message<"evenkeel.v1.DepositClosing"> & {
   penalty: string;
 
   /**
-   * This much goes to the current account, beside interest that the deposit pays there anyway.
+   * The amount that goes to the current account, apart from interest that the deposit pays there
+   * anyway.
    *
    * @generated from field: string paid_out = 5;
    */
@@ -869,7 +885,7 @@ export type DepositEnding = Message<"evenkeel.v1.DepositEnding"> & {
   penalty: string;
 
   /**
-   * This much went to the current account then.
+   * The amount that went to the current account at the closing.
    *
    * @generated from field: string paid_out = 3;
    */
@@ -930,7 +946,7 @@ export type GetDepositResponse = Message<"evenkeel.v1.GetDepositResponse"> & {
   deposit?: DepositInfo | undefined;
 
   /**
-   * Ascending by day, without the periods that earned nothing.
+   * The interest postings, ascending by day, without the periods that earned nothing.
    *
    * @generated from field: repeated evenkeel.v1.InterestPosting postings = 4;
    */
@@ -1000,7 +1016,8 @@ export type CloseDepositRequest = Message<"evenkeel.v1.CloseDepositRequest"> & {
   deposit: number;
 
   /**
-   * This much goes to the fee income. Empty means what the product's rule gives, and without a rule none.
+   * The penalty, which is booked as fee income. Empty means the penalty by the product's rule, or
+   * none without a rule.
    *
    * @generated from field: string penalty = 4;
    */
@@ -1042,7 +1059,7 @@ export const CloseDepositResponseSchema: GenMessage<CloseDepositResponse> = /*@_
   messageDesc(file_evenkeel_v1_bank, 20);
 
 /**
- * The fields are those of CloseDeposit.
+ * The fields are the same as in CloseDepositRequest.
  *
  * @generated from message evenkeel.v1.PreviewCloseDepositRequest
  */
@@ -1090,7 +1107,7 @@ export type PreviewCloseDepositResponse = Message<"evenkeel.v1.PreviewCloseDepos
   message: string;
 
   /**
-   * A deposit that is closed has the figures of its ending.
+   * What closing would book. For a deposit that is already closed, the amounts of that closing.
    *
    * @generated from field: evenkeel.v1.DepositClosing closing = 3;
    */
@@ -1119,7 +1136,7 @@ export type OpenLoanRequest = Message<"evenkeel.v1.OpenLoanRequest"> & {
   borrower: string;
 
   /**
-   * 0 to 999. An instalment loan needs a number from 1 on.
+   * The loan's number, 0 to 999. An instalment loan needs a number from 1 on.
    *
    * @generated from field: uint32 loan = 3;
    */
@@ -1131,7 +1148,7 @@ export type OpenLoanRequest = Message<"evenkeel.v1.OpenLoanRequest"> & {
   product: number;
 
   /**
-   * How much principal the borrower may owe. Only for a credit line.
+   * The credit limit: how much principal the borrower may owe. Only for a credit line.
    *
    * @generated from field: string limit = 5;
    */
@@ -1152,7 +1169,7 @@ export type OpenLoanRequest = Message<"evenkeel.v1.OpenLoanRequest"> & {
   dueDay: number;
 
   /**
-   * Makes it an instalment loan.
+   * The repayment terms. Setting them makes an instalment loan.
    *
    * @generated from field: evenkeel.v1.ScheduleTerms schedule = 8;
    */
@@ -1174,20 +1191,20 @@ export const OpenLoanRequestSchema: GenMessage<OpenLoanRequest> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 23);
 
 /**
- * Says how an instalment loan is paid back.
+ * The repayment terms of an instalment loan.
  *
  * @generated from message evenkeel.v1.ScheduleTerms
  */
 export type ScheduleTerms = Message<"evenkeel.v1.ScheduleTerms"> & {
   /**
-   * One draw pays out this much at most.
+   * The maximum amount of the loan's single draw.
    *
    * @generated from field: string principal = 1;
    */
   principal: string;
 
   /**
-   * Due days are counted from this day. In OpenLoan the default is the day of opening.
+   * The day from which due days are counted. In OpenLoan the default is the day of opening.
    *
    * @generated from field: string start_day = 2;
    */
@@ -1208,36 +1225,37 @@ export type ScheduleTerms = Message<"evenkeel.v1.ScheduleTerms"> & {
   every: string;
 
   /**
-   * The instalments have equal principal. Otherwise they are equal.
+   * True for instalments with equal principal, false for equal instalments (an annuity).
    *
    * @generated from field: bool equal_principal = 5;
    */
   equalPrincipal: boolean;
 
   /**
-   * So many of the first instalments have no principal.
+   * The number of initial instalments that consist of interest only.
    *
    * @generated from field: uint32 interest_only = 6;
    */
   interestOnly: number;
 
   /**
-   * This much principal is due with the last instalment, on top of it. Empty means none.
+   * The balloon: principal that is due with the last instalment, on top of it. Empty means none.
    *
    * @generated from field: string balloon = 7;
    */
   balloon: string;
 
   /**
-   * The instalment is that of a loan with so many periods, and the rest is a balloon. 0 means `count`.
+   * The number of periods over which the instalment is sized (amortized). The principal left after
+   * `count` instalments is a balloon. 0 means `count`.
    *
    * @generated from field: uint32 sized_over = 8;
    */
   sizedOver: number;
 
   /**
-   * The first instalment is due on this day, and later ones are counted from it. The default is one period after
-   * the start.
+   * The due day of the first instalment, from which later ones are counted. The default is one
+   * period after the start.
    *
    * @generated from field: string first_due_day = 9;
    */
@@ -1266,7 +1284,7 @@ export type OpenLoanResponse = Message<"evenkeel.v1.OpenLoanResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the loan was opened.
    *
    * @generated from field: string day = 3;
    */
@@ -1344,7 +1362,8 @@ export type GetLoanRequest = Message<"evenkeel.v1.GetLoanRequest"> & {
   loan: number;
 
   /**
-   * The day of the `schedule`, past or future. The default is the open day. Only for an instalment loan.
+   * The day, past or future, as of which `schedule` is returned. The default is the open business
+   * day. Only for an instalment loan.
    *
    * @generated from field: string day = 4;
    */
@@ -1373,7 +1392,7 @@ export type GetLoanResponse = Message<"evenkeel.v1.GetLoanResponse"> & {
   message: string;
 
   /**
-   * This is as of the open day.
+   * The loan as of the open business day.
    *
    * @generated from field: evenkeel.v1.LoanInfo loan = 3;
    */
@@ -1404,14 +1423,14 @@ export type LoanInfo = Message<"evenkeel.v1.LoanInfo"> & {
   product: number;
 
   /**
-   * Empty if the rate is fixed.
+   * The yearly rate on top of the product's. Empty if the rate is fixed.
    *
    * @generated from field: string margin = 2;
    */
   margin: string;
 
   /**
-   * 0 for an instalment loan.
+   * The day of the month on which a credit line's interest is charged. 0 for an instalment loan.
    *
    * @generated from field: uint32 due_day = 3;
    */
@@ -1497,7 +1516,7 @@ export type LoanInfo = Message<"evenkeel.v1.LoanInfo"> & {
   accounts?: LoanAccounts | undefined;
 
   /**
-   * This much is drawn beyond the limit, after a lower limit or a reversal.
+   * The amount drawn beyond the limit, after a lower limit or a reversal.
    *
    * @generated from field: string over_limit = 17;
    */
@@ -1516,21 +1535,21 @@ export type LoanInfo = Message<"evenkeel.v1.LoanInfo"> & {
   scheduleTerms?: ScheduleTerms | undefined;
 
   /**
-   * Empty if the loan follows its product's rate.
+   * The loan's fixed yearly rate. Empty if it follows its product's rate.
    *
    * @generated from field: string fixed_rate = 20;
    */
   fixedRate: string;
 
   /**
-   * Counted from the oldest due day whose amount is not paid.
+   * The number of days since the oldest due day whose amount is not paid.
    *
    * @generated from field: uint32 days_past_due = 21;
    */
   daysPastDue: number;
 
   /**
-   * This much interest and principal has fallen due and is not paid.
+   * The interest and principal that have fallen due and are not paid.
    *
    * @generated from field: string due = 22;
    */
@@ -1542,7 +1561,7 @@ export type LoanInfo = Message<"evenkeel.v1.LoanInfo"> & {
   writtenOff: boolean;
 
   /**
-   * This much of what was written off is not recovered. Empty unless the loan is written off.
+   * The written-off amount that is not recovered. Empty unless the loan is written off.
    *
    * @generated from field: string claim = 24;
    */
@@ -1557,13 +1576,14 @@ export const LoanInfoSchema: GenMessage<LoanInfo> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 29);
 
 /**
- * An instalment loan as it stands on a day, after that day's payments.
+ * The state of an instalment loan on a day, after that day's payments.
  *
  * @generated from message evenkeel.v1.LoanSchedule
  */
 export type LoanSchedule = Message<"evenkeel.v1.LoanSchedule"> & {
   /**
-   * From the write-off on, this is the day of the write-off, and all figures are from just before it.
+   * The day that the schedule describes. From a write-off on, it is the day of the write-off, and
+   * all amounts are from just before it.
    *
    * @generated from field: string day = 1;
    */
@@ -1577,7 +1597,8 @@ export type LoanSchedule = Message<"evenkeel.v1.LoanSchedule"> & {
   rate: string;
 
   /**
-   * The loan keeps these four terms as its product had them at the opening.
+   * The day count, as in ProductTerms. The loan keeps `day_count`, `rounding`, `repayment` and
+   * `early` as its product had them at the opening.
    *
    * @generated from field: string day_count = 3;
    */
@@ -1599,14 +1620,15 @@ export type LoanSchedule = Message<"evenkeel.v1.LoanSchedule"> & {
   early: string;
 
   /**
-   * Empty until the loan is paid out. The instalments are then those of the whole principal.
+   * The day of the payout. Empty until the loan is paid out, and the instalments then assume the
+   * whole principal.
    *
    * @generated from field: string drawn_day = 7;
    */
   drawnDay: string;
 
   /**
-   * These suppose that what is overdue is paid on the day, and the rest when it is due.
+   * The instalments, assuming that what is overdue is paid on `day`, and the rest when it is due.
    *
    * @generated from field: repeated evenkeel.v1.Instalment instalments = 8;
    */
@@ -1627,7 +1649,7 @@ export type LoanSchedule = Message<"evenkeel.v1.LoanSchedule"> & {
   principal: string;
 
   /**
-   * The instalments that have fallen due lack this much.
+   * The unpaid amount of the instalments that have fallen due.
    *
    * @generated from field: string due = 11;
    */
@@ -1639,21 +1661,22 @@ export type LoanSchedule = Message<"evenkeel.v1.LoanSchedule"> & {
   daysPastDue: number;
 
   /**
-   * This amount ends the loan on the day, with the late charges up to then if nothing else is paid.
+   * The amount that pays the loan off on `day`, including the late charges up to then if nothing
+   * else is paid.
    *
    * @generated from field: string pay_off = 13;
    */
   payOff: string;
 
   /**
-   * Empty unless the loan was written off by the day asked for.
+   * The day of the write-off. Empty unless the loan was written off by the requested day.
    *
    * @generated from field: string written_off_day = 14;
    */
   writtenOffDay: string;
 
   /**
-   * All that the lender has done to the loan, in the order of booking.
+   * All changes that the lender has made to the loan, in the order of booking.
    *
    * @generated from field: repeated evenkeel.v1.LoanChange changes = 15;
    */
@@ -1667,21 +1690,22 @@ export type LoanSchedule = Message<"evenkeel.v1.LoanSchedule"> & {
   lateCharges: string;
 
   /**
-   * This much of the interest and penalty that is owed is no income until it is paid.
+   * The owed interest and penalty interest in suspense (non-accrual), which is not income until it
+   * is paid.
    *
    * @generated from field: string suspended = 17;
    */
   suspended: string;
 
   /**
-   * Empty unless the loan is cancelled. It then has no instalments.
+   * The day of the cancellation, or empty. A cancelled loan has no instalments.
    *
    * @generated from field: string cancelled_day = 18;
    */
   cancelledDay: string;
 
   /**
-   * All that were charged by the day, the oldest first.
+   * All fees that were charged by `day`, oldest first.
    *
    * @generated from field: repeated evenkeel.v1.LoanFee fees = 19;
    */
@@ -1702,14 +1726,15 @@ export const LoanScheduleSchema: GenMessage<LoanSchedule> = /*@__PURE__*/
  */
 export type LoanFee = Message<"evenkeel.v1.LoanFee"> & {
   /**
-   * `fee-1`, or with the due day `late-2026-02-01` or `penalty-2026-02-01`. Waive and RefundFee take it.
+   * The name by which Waive and RefundFee select the fee: `fee-1`, or with the due day
+   * `late-2026-02-01` or `penalty-2026-02-01`.
    *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * It was charged on this day, or began to run.
+   * The day on which the fee was charged, or the penalty interest began to run.
    *
    * @generated from field: string day = 2;
    */
@@ -1721,7 +1746,7 @@ export type LoanFee = Message<"evenkeel.v1.LoanFee"> & {
   amount: string;
 
   /**
-   * This includes what was refunded.
+   * The amount paid, including what was refunded.
    *
    * @generated from field: string paid = 4;
    */
@@ -1750,7 +1775,7 @@ export const LoanFeeSchema: GenMessage<LoanFee> = /*@__PURE__*/
  */
 export type LoanChange = Message<"evenkeel.v1.LoanChange"> & {
   /**
-   * The id of the order. UndoOrder takes it.
+   * The id of the order that made the change, as UndoOrder takes it.
    *
    * @generated from field: string id = 1;
    */
@@ -1764,7 +1789,7 @@ export type LoanChange = Message<"evenkeel.v1.LoanChange"> & {
   kind: string;
 
   /**
-   * The day from which it counts.
+   * The day from which the change takes effect.
    *
    * @generated from field: string day = 3;
    */
@@ -1776,14 +1801,14 @@ export type LoanChange = Message<"evenkeel.v1.LoanChange"> & {
   bookedDay: string;
 
   /**
-   * What it is, in words for people.
+   * A description of the change, for people.
    *
    * @generated from field: string description = 5;
    */
   description: string;
 
   /**
-   * This much was waived, refunded, written off or imported. Empty for other kinds.
+   * The amount that was waived, refunded, written off or imported. Empty for other kinds.
    *
    * @generated from field: string amount = 6;
    */
@@ -1817,13 +1842,13 @@ export const LoanChangeSchema: GenMessage<LoanChange> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 32);
 
 /**
- * What is left out stays as it is.
+ * Changes to an instalment loan's terms. A field that is left out changes nothing.
  *
  * @generated from message evenkeel.v1.NewLoanTerms
  */
 export type NewLoanTerms = Message<"evenkeel.v1.NewLoanTerms"> & {
   /**
-   * The terms hold from this day, which may be past or future. The default is the open day.
+   * The day from which the terms apply, past or future. The default is the open business day.
    *
    * @generated from field: string from_day = 1;
    */
@@ -1837,56 +1862,59 @@ export type NewLoanTerms = Message<"evenkeel.v1.NewLoanTerms"> & {
   rate: string;
 
   /**
-   * The loan follows its product's rate, with this margin.
+   * The margin with which the loan follows its product's rate.
    *
    * @generated from field: string margin = 3;
    */
   margin: string;
 
   /**
-   * So many instalments are left, 1 to 600.
+   * The number of remaining instalments, 1 to 600.
    *
    * @generated from field: uint32 count = 4;
    */
   count: number;
 
   /**
-   * The next instalment is due on this day, and later ones are counted from it.
+   * The due day of the next instalment, from which later ones are counted.
    *
    * @generated from field: string next_due_day = 5;
    */
   nextDueDay: string;
 
   /**
-   * So many due days are skipped, 1 to 120, and all coming instalments move by as many periods.
+   * A payment holiday: the number of due days to skip, 1 to 120. All coming instalments move by as
+   * many periods.
    *
    * @generated from field: uint32 holiday = 6;
    */
   holiday: number;
 
   /**
-   * The periods of the holiday cost no interest.
+   * Charge no interest for the periods of the holiday.
    *
    * @generated from field: bool without_interest = 7;
    */
   withoutInterest: boolean;
 
   /**
-   * The days up to and including this one cost no interest. The instalment keeps its size.
+   * The last day of an interest pause: the days up to and including it cost no interest. The
+   * instalment keeps its size.
    *
    * @generated from field: string pause_until_day = 8;
    */
   pauseUntilDay: string;
 
   /**
-   * `capitalise` adds what is overdue to the principal. `spread` leaves its interest as interest.
+   * How to defer what is overdue: `capitalise` adds it to the principal, and `spread` does so too
+   * but leaves overdue interest as interest.
    *
    * @generated from field: string arrears = 9;
    */
   arrears: string;
 
   /**
-   * What is paid ahead lowers all coming instalments, and the loan keeps its whole term.
+   * Use what is paid ahead to lower all coming instalments, so that the loan keeps its whole term.
    *
    * @generated from field: bool lower_instalment = 10;
    */
@@ -1905,7 +1933,7 @@ export const NewLoanTermsSchema: GenMessage<NewLoanTerms> = /*@__PURE__*/
  */
 export type Instalment = Message<"evenkeel.v1.Instalment"> & {
   /**
-   * The day on which it is due.
+   * The day on which the instalment is due.
    *
    * @generated from field: string due = 1;
    */
@@ -1922,7 +1950,7 @@ export type Instalment = Message<"evenkeel.v1.Instalment"> & {
   interest: string;
 
   /**
-   * This much of the two together is paid. Empty in PreviewSchedule.
+   * The amount paid of principal and interest together. Empty in PreviewSchedule.
    *
    * @generated from field: string paid = 4;
    */
@@ -1941,21 +1969,21 @@ export const InstalmentSchema: GenMessage<Instalment> = /*@__PURE__*/
  */
 export type LoanPayment = Message<"evenkeel.v1.LoanPayment"> & {
   /**
-   * ReverseRepayment takes this id.
+   * The payment's id, as ReverseRepayment takes it.
    *
    * @generated from field: string id = 1;
    */
   id: string;
 
   /**
-   * `repayment`, `paid-in repayment`, or `collection` by the day's work.
+   * `repayment`, `paid-in repayment`, or `collection` by end-of-day processing.
    *
    * @generated from field: string kind = 2;
    */
   kind: string;
 
   /**
-   * The day from which it counts.
+   * The payment's value day, from which it counts.
    *
    * @generated from field: string day = 3;
    */
@@ -2006,14 +2034,14 @@ export type ListLoansRequest = Message<"evenkeel.v1.ListLoansRequest"> & {
   borrower: string;
 
   /**
-   * At most 100, which is also the default.
+   * The maximum number of loans in a page, up to 100, which is also the default.
    *
    * @generated from field: uint32 limit = 3;
    */
   limit: number;
 
   /**
-   * The `next_page_token` of the page before.
+   * The previous page's `next_page_token`, or empty for the first page.
    *
    * @generated from field: string page_token = 4;
    */
@@ -2066,7 +2094,7 @@ export const ListLoansResponseSchema: GenMessage<ListLoansResponse> = /*@__PURE_
  */
 export type PreviewScheduleRequest = Message<"evenkeel.v1.PreviewScheduleRequest"> & {
   /**
-   * It needs a `start_day`.
+   * The repayment terms. `start_day` is required.
    *
    * @generated from field: evenkeel.v1.ScheduleTerms schedule = 2;
    */
@@ -2080,32 +2108,36 @@ export type PreviewScheduleRequest = Message<"evenkeel.v1.PreviewScheduleRequest
   rate: string;
 
   /**
-   * As in ProductTerms.
+   * The day count, as in ProductTerms.
    *
    * @generated from field: string day_count = 4;
    */
   dayCount: string;
 
   /**
-   * As in ProductTerms. The default is `even`.
+   * The rounding, as in ProductTerms. The default is `even`.
    *
    * @generated from field: string rounding = 5;
    */
   rounding: string;
 
   /**
-   * The borrower pays these fees at the payout, with each instalment, and with the last one. Empty means none.
+   * The fee that the borrower pays at the payout. Empty means none.
    *
    * @generated from field: string fee = 6;
    */
   fee: string;
 
   /**
+   * The fee that the borrower pays with each instalment. Empty means none.
+   *
    * @generated from field: string instalment_fee = 7;
    */
   instalmentFee: string;
 
   /**
+   * The fee that the borrower pays with the last instalment. Empty means none.
+   *
    * @generated from field: string final_fee = 8;
    */
   finalFee: string;
@@ -2145,7 +2177,8 @@ export type PreviewScheduleResponse = Message<"evenkeel.v1.PreviewScheduleRespon
   interest: string;
 
   /**
-   * At this rate, compounded yearly, the instalments and fees are worth the principal.
+   * The effective yearly rate (APR): discounted at this rate, compounded yearly, the instalments
+   * and fees equal the principal.
    *
    * @generated from field: string effective_rate = 5;
    */
@@ -2218,7 +2251,7 @@ export type SetLimitResponse = Message<"evenkeel.v1.SetLimitResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the order was booked.
    *
    * @generated from field: string day = 3;
    */
@@ -2262,7 +2295,8 @@ export type DrawRequest = Message<"evenkeel.v1.DrawRequest"> & {
   amount: string;
 
   /**
-   * It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+   * A note for the statement of the account that this order pays into or charges. The bank sets its
+   * `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
@@ -2291,7 +2325,7 @@ export type DrawResponse = Message<"evenkeel.v1.DrawResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the order was booked.
    *
    * @generated from field: string day = 3;
    */
@@ -2335,21 +2369,23 @@ export type RepayRequest = Message<"evenkeel.v1.RepayRequest"> & {
   amount: string;
 
   /**
-   * It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+   * A note for the statement of the account that this order pays into or charges. The bank sets its
+   * `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
   note?: Note | undefined;
 
   /**
-   * The amount is first paid in from the institution's cash. Otherwise it must be on the current account.
+   * First pay the amount in from the institution's cash. Otherwise it must already be on the
+   * current account.
    *
    * @generated from field: bool pay_in = 7;
    */
   payIn: boolean;
 
   /**
-   * What is early lowers all coming instalments, and the loan keeps its whole term.
+   * Use what is paid early to lower all coming instalments, so that the loan keeps its whole term.
    *
    * @generated from field: bool lower_instalment = 8;
    */
@@ -2378,7 +2414,7 @@ export type RepayResponse = Message<"evenkeel.v1.RepayResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the order was booked.
    *
    * @generated from field: string day = 3;
    */
@@ -2400,7 +2436,7 @@ export type RepayResponse = Message<"evenkeel.v1.RepayResponse"> & {
   paidPrincipal: string;
 
   /**
-   * This much went to the claim of a loan that is written off.
+   * The amount recovered on a loan that is written off.
    *
    * @generated from field: string recovered = 7;
    */
@@ -2434,7 +2470,7 @@ export type ReverseRepaymentRequest = Message<"evenkeel.v1.ReverseRepaymentReque
   loan: number;
 
   /**
-   * The id of this order.
+   * The id of this reversal.
    *
    * @generated from field: string id = 4;
    */
@@ -2448,7 +2484,8 @@ export type ReverseRepaymentRequest = Message<"evenkeel.v1.ReverseRepaymentReque
   repaymentId: string;
 
   /**
-   * It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+   * A note for the statement of the account that this order pays into or charges. The bank sets its
+   * `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
@@ -2528,7 +2565,8 @@ export type ChargeFeeRequest = Message<"evenkeel.v1.ChargeFeeRequest"> & {
   amount: string;
 
   /**
-   * It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+   * A note for the statement of the account that this order pays into or charges. The bank sets its
+   * `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
@@ -2557,7 +2595,7 @@ export type ChargeFeeResponse = Message<"evenkeel.v1.ChargeFeeResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the order was booked.
    *
    * @generated from field: string day = 3;
    */
@@ -2601,14 +2639,15 @@ export type CorrectRequest = Message<"evenkeel.v1.CorrectRequest"> & {
   amount: string;
 
   /**
-   * It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+   * A note for the statement of the account that this order pays into or charges. The bank sets its
+   * `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
   note?: Note | undefined;
 
   /**
-   * As in RepayRequest. Only for a repayment.
+   * First pay the amount in from the institution's cash, as in RepayRequest. Only for a repayment.
    *
    * @generated from field: bool pay_in = 7;
    */
@@ -2620,7 +2659,7 @@ export type CorrectRequest = Message<"evenkeel.v1.CorrectRequest"> & {
   kind: CorrectionKind;
 
   /**
-   * The day on which it should have been booked.
+   * The day on which the draw or repayment should have been booked.
    *
    * @generated from field: string day = 9;
    */
@@ -2649,7 +2688,7 @@ export type CorrectResponse = Message<"evenkeel.v1.CorrectResponse"> & {
   message: string;
 
   /**
-   * The day from which it counts.
+   * The value day from which the correction counts.
    *
    * @generated from field: string day = 3;
    */
@@ -2688,7 +2727,7 @@ export type WriteOffRequest = Message<"evenkeel.v1.WriteOffRequest"> & {
   id: string;
 
   /**
-   * It is kept with the order. The bank sets its `value_day`.
+   * A note that is stored with the order. The bank sets its `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
@@ -2717,7 +2756,7 @@ export type WriteOffResponse = Message<"evenkeel.v1.WriteOffResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the order was booked.
    *
    * @generated from field: string day = 3;
    */
@@ -2768,7 +2807,7 @@ export type ChangeLoanRequest = Message<"evenkeel.v1.ChangeLoanRequest"> & {
   terms?: NewLoanTerms | undefined;
 
   /**
-   * Its text is listed as the reason. The bank sets its `value_day`.
+   * A note whose text is listed as the reason for the change. The bank sets its `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
@@ -2797,7 +2836,7 @@ export type ChangeLoanResponse = Message<"evenkeel.v1.ChangeLoanResponse"> & {
   message: string;
 
   /**
-   * The day from which the terms hold.
+   * The day from which the new terms apply.
    *
    * @generated from field: string day = 3;
    */
@@ -2836,7 +2875,8 @@ export type PreviewChangeRequest = Message<"evenkeel.v1.PreviewChangeRequest"> &
   terms?: NewLoanTerms | undefined;
 
   /**
-   * A repayment of today, which is paid in. `terms` may then have `lower_instalment`, and nothing else.
+   * The amount of an early repayment to preview, as if it were paid in today. `terms` may then have
+   * `lower_instalment`, and nothing else.
    *
    * @generated from field: string amount = 5;
    */
@@ -2902,35 +2942,36 @@ export type WaiveRequest = Message<"evenkeel.v1.WaiveRequest"> & {
   id: string;
 
   /**
-   * Give either this or `all`. A request with neither also waives all, but that form is deprecated.
+   * The amount to waive. Set either this or `all`. A request with neither also waives all, but that
+   * form is deprecated.
    *
    * @generated from field: string amount = 5;
    */
   amount: string;
 
   /**
-   * Its text is the reason, and must be given. The bank sets its `value_day`.
+   * A note whose text is the reason for the waiver, and is required. The bank sets its `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
   note?: Note | undefined;
 
   /**
-   * `fees`, with late fees and penalty interest, or `interest`.
+   * The debt to waive: `fees`, which includes late fees and penalty interest, or `interest`.
    *
    * @generated from field: string debt = 7;
    */
   debt: string;
 
   /**
-   * Waives all that is owed of the debt.
+   * Waive all that is owed of `debt`.
    *
    * @generated from field: bool all = 8;
    */
   all: boolean;
 
   /**
-   * Only the fee of this name in an instalment loan's schedule is meant. It may be left out.
+   * Optional: waive only the fee with this name in an instalment loan's schedule.
    *
    * @generated from field: string fee = 9;
    */
@@ -2959,7 +3000,7 @@ export type WaiveResponse = Message<"evenkeel.v1.WaiveResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the order was booked.
    *
    * @generated from field: string day = 3;
    */
@@ -3003,28 +3044,28 @@ export type RefundFeeRequest = Message<"evenkeel.v1.RefundFeeRequest"> & {
   id: string;
 
   /**
-   * Give either this or `all`.
+   * The amount to refund. Set either this or `all`.
    *
    * @generated from field: string amount = 5;
    */
   amount: string;
 
   /**
-   * Its text is the reason, and must be given. The bank sets its `value_day`.
+   * A note whose text is the reason for the refund, and is required. The bank sets its `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
   note?: Note | undefined;
 
   /**
-   * Refunds all that is paid of the fees, and not refunded.
+   * Refund all that is paid of the fees, and not yet refunded.
    *
    * @generated from field: bool all = 7;
    */
   all: boolean;
 
   /**
-   * Only the fee of this name in an instalment loan's schedule is meant. It may be left out.
+   * Optional: refund only the fee with this name in an instalment loan's schedule.
    *
    * @generated from field: string fee = 8;
    */
@@ -3053,7 +3094,7 @@ export type RefundFeeResponse = Message<"evenkeel.v1.RefundFeeResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the order was booked.
    *
    * @generated from field: string day = 3;
    */
@@ -3097,7 +3138,7 @@ export type CancelLoanRequest = Message<"evenkeel.v1.CancelLoanRequest"> & {
   id: string;
 
   /**
-   * Its text is listed as the reason. The bank sets its `value_day`.
+   * A note whose text is listed as the reason for the cancellation. The bank sets its `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
@@ -3126,7 +3167,7 @@ export type CancelLoanResponse = Message<"evenkeel.v1.CancelLoanResponse"> & {
   message: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the order was booked.
    *
    * @generated from field: string day = 3;
    */
@@ -3160,21 +3201,21 @@ export type UndoOrderRequest = Message<"evenkeel.v1.UndoOrderRequest"> & {
   loan: number;
 
   /**
-   * The id of this order.
+   * The id of this undo request.
    *
    * @generated from field: string id = 4;
    */
   id: string;
 
   /**
-   * The id of the new terms, the waiver or the write-off. The default is the write-off.
+   * The id of the order to undo: new terms, a waiver or a write-off. The default is the write-off.
    *
    * @generated from field: string order_id = 5;
    */
   orderId: string;
 
   /**
-   * It is kept with the order. The bank sets its `value_day`.
+   * A note that is stored with the order. The bank sets its `value_day`.
    *
    * @generated from field: evenkeel.v1.Note note = 6;
    */
@@ -3218,7 +3259,7 @@ export const UndoOrderResponseSchema: GenMessage<UndoOrderResponse> = /*@__PURE_
   messageDesc(file_evenkeel_v1_bank, 65);
 
 /**
- * The loan needs `count`, `instalment` or both.
+ * A running instalment loan from another system. It needs `count`, `instalment` or both.
  *
  * @generated from message evenkeel.v1.ImportLoanRequest
  */
@@ -3244,7 +3285,8 @@ export type ImportLoanRequest = Message<"evenkeel.v1.ImportLoanRequest"> & {
   product: number;
 
   /**
-   * The debts are booked against an account with this code, which the chart must have and no product may use.
+   * The code of the contra account against which the debts are booked. The chart of accounts must
+   * have it, and no product may use it.
    *
    * @generated from field: uint32 against = 5;
    */
@@ -3275,29 +3317,29 @@ export type ImportLoanRequest = Message<"evenkeel.v1.ImportLoanRequest"> & {
   nextDueDay: string;
 
   /**
-   * The day of the month on which instalments are due, if the month of `next_due_day` ends before it, or if the other
-   * system has moved that day by up to four days.
+   * The day of the month on which instalments are due. Needed if the month of `next_due_day` ends
+   * before that day, or if the other system has moved the due day by up to 4 days.
    *
    * @generated from field: uint32 due_day = 10;
    */
   dueDay: number;
 
   /**
-   * As in ScheduleTerms. The default is `1m`.
+   * The time between instalments, as in ScheduleTerms. The default is `1m`.
    *
    * @generated from field: string every = 11;
    */
   every: string;
 
   /**
-   * So many instalments are yet to fall due.
+   * The number of instalments that have not fallen due yet.
    *
    * @generated from field: uint32 count = 12;
    */
   count: number;
 
   /**
-   * The other system would collect this much on the next due day.
+   * The amount that the other system would collect on the next due day.
    *
    * @generated from field: string instalment = 13;
    */
@@ -3314,14 +3356,14 @@ export type ImportLoanRequest = Message<"evenkeel.v1.ImportLoanRequest"> & {
   balloon: string;
 
   /**
-   * The next instalment has the interest from this day on. The default is the due day before.
+   * The first day whose interest the next instalment includes. The default is the previous due day.
    *
    * @generated from field: string interest_from_day = 16;
    */
   interestFromDay: string;
 
   /**
-   * Instalments that have fallen due lack this much, of which `arrears_interest` is interest.
+   * The unpaid amount of the instalments that have fallen due, including `arrears_interest`.
    *
    * @generated from field: string arrears = 17;
    */
@@ -3333,7 +3375,7 @@ export type ImportLoanRequest = Message<"evenkeel.v1.ImportLoanRequest"> & {
   arrearsInterest: string;
 
   /**
-   * The oldest of them fell due on this day.
+   * The due day of the oldest unpaid instalment.
    *
    * @generated from field: string arrears_since_day = 19;
    */
@@ -3354,8 +3396,9 @@ export type ImportLoanRequest = Message<"evenkeel.v1.ImportLoanRequest"> & {
   dryRun: boolean;
 
   /**
-   * The figures are those of this day's morning. If it is closed, the loan gets the interest and collections since.
-   * The default is the day that the `key` of ImportLoans has, or else the open day.
+   * The day at whose start the amounts are valid. If it is closed, the loan gets the interest and
+   * collections since then. The default is the day fixed by the `key` of ImportLoans, or else the
+   * open business day.
    *
    * @generated from field: string as_of_day = 22;
    */
@@ -3384,7 +3427,7 @@ export type ImportLoanResponse = Message<"evenkeel.v1.ImportLoanResponse"> & {
   message: string;
 
   /**
-   * So many instalments are left. The next and the last have these sizes.
+   * The number of remaining instalments.
    *
    * @generated from field: uint32 count = 3;
    */
@@ -3401,7 +3444,7 @@ export type ImportLoanResponse = Message<"evenkeel.v1.ImportLoanResponse"> & {
   lastInstalment: string;
 
   /**
-   * The request's, unless that was moved off `due_day`.
+   * The next due day: the request's, unless the other system had moved that off `due_day`.
    *
    * @generated from field: string next_due_day = 6;
    */
@@ -3432,8 +3475,9 @@ export type ImportLoansRequest = Message<"evenkeel.v1.ImportLoansRequest"> & {
   loans: ImportLoanRequest[];
 
   /**
-   * Optional: any text that only this file of loans has, such as a hash. The first call that books with it fixes
-   * the day of the figures for all later ones, so an import can go on after that day has closed.
+   * Optional: any text that identifies this file of loans, such as its hash. The first call that
+   * books with it fixes the as-of day for all later calls, so that an import can continue after
+   * that day has closed.
    *
    * @generated from field: string key = 3;
    */
@@ -3459,7 +3503,7 @@ export type ImportLoansResponse = Message<"evenkeel.v1.ImportLoansResponse"> & {
   status: BankStatus;
 
   /**
-   * That of a loan's refusal begins with its place, such as `loans[3].`.
+   * For a refused loan, the message begins with its position, such as `loans[3].`.
    *
    * @generated from field: string message = 2;
    */
@@ -3497,23 +3541,30 @@ export type ImportDepositsRequest = Message<"evenkeel.v1.ImportDepositsRequest">
   deposits: ImportDepositRequest[];
 
   /**
-   * These four are as in ImportLoan and ImportLoans.
+   * The code of the contra account against which balances and accrued interest are booked, as in
+   * ImportLoanRequest.
    *
    * @generated from field: uint32 against = 3;
    */
   against: number;
 
   /**
+   * Optional: any text that identifies this file of deposits, as in ImportLoansRequest.
+   *
    * @generated from field: string key = 4;
    */
   key: string;
 
   /**
+   * The day at whose start the amounts are valid, as in ImportLoanRequest.
+   *
    * @generated from field: string as_of_day = 5;
    */
   asOfDay: string;
 
   /**
+   * Only check the deposits, and book nothing.
+   *
    * @generated from field: bool dry_run = 6;
    */
   dryRun: boolean;
@@ -3531,7 +3582,7 @@ export const ImportDepositsRequestSchema: GenMessage<ImportDepositsRequest> = /*
  */
 export type ImportDepositRequest = Message<"evenkeel.v1.ImportDepositRequest"> & {
   /**
-   * The customer gets a current account unless there is one.
+   * The customer's party number. A current account is opened unless the customer has one.
    *
    * @generated from field: string customer = 1;
    */
@@ -3555,14 +3606,15 @@ export type ImportDepositRequest = Message<"evenkeel.v1.ImportDepositRequest"> &
   amount: string;
 
   /**
-   * The first day of the term that is running, or of savings.
+   * The first day of the current term, or of a savings account.
    *
    * @generated from field: string start_day = 5;
    */
   startDay: string;
 
   /**
-   * These four are as in OpenDeposit, but a term deposit needs `rate` or `variable`.
+   * The maturity day of a term deposit. `until`, `rate`, `variable` and `renew` are as in
+   * OpenDepositRequest, except that a term deposit needs `rate` or `variable`.
    *
    * @generated from field: string until = 6;
    */
@@ -3584,14 +3636,14 @@ export type ImportDepositRequest = Message<"evenkeel.v1.ImportDepositRequest"> &
   renew: string;
 
   /**
-   * This interest is earned and not posted, before tax.
+   * The interest that is earned and not posted, before tax.
    *
    * @generated from field: string accrued = 10;
    */
   accrued: string;
 
   /**
-   * The term began with this part of `amount`. The default is all of it.
+   * The part of `amount` with which the current term began. The default is all of it.
    *
    * @generated from field: string principal = 11;
    */
@@ -3617,7 +3669,7 @@ export type ImportDepositsResponse = Message<"evenkeel.v1.ImportDepositsResponse
   status: BankStatus;
 
   /**
-   * That of a deposit's refusal begins with its place, such as `deposits[3].`.
+   * For a refused deposit, the message begins with its position, such as `deposits[3].`.
    *
    * @generated from field: string message = 2;
    */
@@ -3665,7 +3717,7 @@ export const ImportDepositResponseSchema: GenMessage<ImportDepositResponse> = /*
  */
 export type OpenInstitutionRequest = Message<"evenkeel.v1.OpenInstitutionRequest"> & {
   /**
-   * The same as in the file.
+   * The ledger's number, which must be the same as in `file`.
    *
    * @generated from field: uint32 ledger = 1;
    */
@@ -3679,7 +3731,8 @@ export type OpenInstitutionRequest = Message<"evenkeel.v1.OpenInstitutionRequest
   file: string;
 
   /**
-   * Terms may give a loan product another rate from a closed day. The call then books the differences.
+   * Allow terms that change a loan product's rate from a closed day on. The call then books the
+   * differences.
    *
    * @generated from field: bool backdate = 3;
    */
@@ -3718,59 +3771,66 @@ export type OpenInstitutionResponse = Message<"evenkeel.v1.OpenInstitutionRespon
   addedTerms: number;
 
   /**
-   * So many codes of the chart were added or corrected.
+   * The number of account codes that were added to the chart of accounts, or corrected.
    *
    * @generated from field: uint32 charted_codes = 5;
    */
   chartedCodes: number;
 
   /**
-   * The difference of a backdated rate was booked for so many loans, and refused for so many. The first of those is named.
+   * The number of loans for which the difference of a backdated rate was booked.
    *
    * @generated from field: uint32 repriced_loans = 6;
    */
   repricedLoans: number;
 
   /**
+   * The number of loans for which booking the difference of a backdated rate was refused.
+   *
    * @generated from field: uint32 refused_loans = 7;
    */
   refusedLoans: number;
 
   /**
+   * A description of the first refusal among `refused_loans`.
+   *
    * @generated from field: string first_refusal = 8;
    */
   firstRefusal: string;
 
   /**
-   * This call has opened the institution. The status is also `created` if it has only added to one.
+   * True if this call has opened the institution. The status is also `created` if the call has only
+   * added to one.
    *
    * @generated from field: bool opened = 9;
    */
   opened: boolean;
 
   /**
-   * The call has corrected these fields of the file: `firstDay`, `timeZone` or both.
+   * The fields of the file that the call has corrected: `firstDay`, `timeZone` or both.
    *
    * @generated from field: repeated string corrected = 10;
    */
   corrected: string[];
 
   /**
-   * The first day of these was closed during the call, so they hold from the next one that was open.
+   * Added terms whose first day was closed during the call. They apply from the next day that was
+   * open.
    *
    * @generated from field: repeated evenkeel.v1.ProductTerms late_terms = 11;
    */
   lateTerms: ProductTerms[];
 
   /**
-   * These terms are yet to begin, and stay in force although the file leaves them out.
+   * Future terms that the file leaves out. They stay in force.
    *
    * @generated from field: repeated evenkeel.v1.ProductTerms unlisted_terms = 12;
    */
   unlistedTerms: ProductTerms[];
 
   /**
-   * What this call has changed in products and codes. A field that new terms leave out keeps its value.
+   * What this call has changed in products and account codes. A field that new terms leave out
+   * keeps its value.
    *
    * @generated from field: repeated evenkeel.v1.FieldChange changes = 13;
    */
@@ -3789,7 +3849,8 @@ export const OpenInstitutionResponseSchema: GenMessage<OpenInstitutionResponse> 
  */
 export type FieldChange = Message<"evenkeel.v1.FieldChange"> & {
   /**
-   * Either a product and the day from which it has the new value, or a code of the chart.
+   * The changed product, which has the new value from `from_day` on. A change to the chart of
+   * accounts has `code` instead.
    *
    * @generated from field: uint32 product = 1;
    */
@@ -3806,7 +3867,8 @@ export type FieldChange = Message<"evenkeel.v1.FieldChange"> & {
   code: number;
 
   /**
-   * The field and its values are written as in the file: a text as it is, and anything else as JSON.
+   * The field's name. The name and the values `was` and `now` are written as in the institution's
+   * file: a string as it is, and anything else as JSON.
    *
    * @generated from field: string field = 4;
    */
@@ -3840,7 +3902,7 @@ export type WorkDaysRequest = Message<"evenkeel.v1.WorkDaysRequest"> & {
   ledger: number;
 
   /**
-   * Work on at most so many days, up to 100, which is also the default.
+   * The maximum number of days to process, up to 100, which is also the default.
    *
    * @generated from field: uint32 limit = 2;
    */
@@ -3869,14 +3931,15 @@ export type WorkDaysResponse = Message<"evenkeel.v1.WorkDaysResponse"> & {
   message: string;
 
   /**
-   * The days that this call has finished, ascending. Another runner may have booked a part of them.
+   * The days that this call has finished, ascending. A concurrent run may have booked a part of
+   * them.
    *
    * @generated from field: repeated evenkeel.v1.WorkedDay days = 3;
    */
   days: WorkedDay[];
 
   /**
-   * So many closed days are left.
+   * The number of closed days that are still to be processed.
    *
    * @generated from field: uint32 unworked_days = 4;
    */
@@ -3917,19 +3980,22 @@ export type WorkedDay = Message<"evenkeel.v1.WorkedDay"> & {
   interest: string;
 
   /**
-   * The charges and collections, and the postings of deposits.
+   * The number of charges and collections on loans.
    *
    * @generated from field: uint32 charges = 4;
    */
   charges: number;
 
   /**
+   * The number of postings on deposits.
+   *
    * @generated from field: uint32 postings = 5;
    */
   postings: number;
 
   /**
-   * The ledger has refused so many, as for a block. The first of them is named. Later work makes up for them.
+   * The number of bookings that the ledger has refused, for example because an account is blocked.
+   * Later end-of-day processing makes up for them. `first_refusal` describes the first.
    *
    * @generated from field: uint32 refusals = 6;
    */
@@ -3941,7 +4007,8 @@ export type WorkedDay = Message<"evenkeel.v1.WorkedDay"> & {
   firstRefusal: string;
 
   /**
-   * So many accounts and control records of the bank's form were skipped, since another program has made them. The first is named.
+   * The number of accounts and control records that were skipped because they have the bank's form,
+   * but another program made them. `first_stray` describes the first.
    *
    * @generated from field: uint32 strays = 8;
    */
@@ -3972,14 +4039,14 @@ export const WorkedDaySchema: GenMessage<WorkedDay> = /*@__PURE__*/
  */
 export type ListInstitutionsRequest = Message<"evenkeel.v1.ListInstitutionsRequest"> & {
   /**
-   * At most 100, which is also the default.
+   * The maximum number of institutions in a page, up to 100, which is also the default.
    *
    * @generated from field: uint32 limit = 1;
    */
   limit: number;
 
   /**
-   * The `next_page_token` of the page before.
+   * The previous page's `next_page_token`, or empty for the first page.
    *
    * @generated from field: string page_token = 2;
    */
@@ -4020,7 +4087,8 @@ export type ListInstitutionsResponse = Message<"evenkeel.v1.ListInstitutionsResp
   nextPageToken: string;
 
   /**
-   * The ledgers of this page whose control records can't be read, ascending. GetInstitution gives the reason.
+   * The ledgers of this page whose control records (stored terms and closed days) can't be read,
+   * ascending. GetInstitution returns the reason.
    *
    * @generated from field: repeated uint32 unreadable_ledgers = 5;
    */
@@ -4073,7 +4141,7 @@ export type InstitutionInfo = Message<"evenkeel.v1.InstitutionInfo"> & {
   firstDay: string;
 
   /**
-   * All days before this one are closed.
+   * The open business day. All days before it are closed.
    *
    * @generated from field: string open_day = 7;
    */
@@ -4169,7 +4237,7 @@ export type ChartCode = Message<"evenkeel.v1.ChartCode"> & {
   code: number;
 
   /**
-   * Empty if it was erased.
+   * The name of the account code. Empty if it was erased.
    *
    * @generated from field: string name = 2;
    */
@@ -4200,7 +4268,7 @@ export type ProductTerms = Message<"evenkeel.v1.ProductTerms"> & {
   product: number;
 
   /**
-   * They hold from this day until the product gets others.
+   * The day from which the terms apply, until the product gets other terms.
    *
    * @generated from field: string from_day = 2;
    */
@@ -4226,7 +4294,11 @@ export type ProductTerms = Message<"evenkeel.v1.ProductTerms"> & {
   rounding: string;
 
   /**
-   * `fees`, `interest` and `principal`, in the order in which a repayment pays them.
+   * `fees`, `interest` and `principal`, in the order of payment allocation. A credit line pays them
+   * in this order. An instalment loan pays due instalments oldest first, with interest and
+   * principal in this order within each. Ordinary fees come before them if `fees` is first,
+   * otherwise after. From version 3 of the books, late charges follow both. Instalments not yet due
+   * come last.
    *
    * @generated from field: repeated string repayment = 6;
    */
@@ -4240,34 +4312,39 @@ export type ProductTerms = Message<"evenkeel.v1.ProductTerms"> & {
   early: string;
 
   /**
-   * A borrower who is more days past due cannot draw. The default is 0.
+   * The number of days past due beyond which a borrower cannot draw. The default is 0.
    *
    * @generated from field: uint32 grace_days = 8;
    */
   graceDays: number;
 
   /**
-   * The terms name `grace_days`. Otherwise loan 0 is not held back by its own arrears.
+   * True if the terms set `grace_days`. Otherwise draws on loan 0 ignore that loan's own arrears.
    *
    * @generated from field: bool has_grace_days = 9;
    */
   hasGraceDays: boolean;
 
   /**
-   * Set for a deposit product, which has no `repayment` or `early`. Its days of grace follow a renewal.
+   * Set for a deposit product, which has no `repayment` or `early`. Its `grace_days` are the days
+   * after a renewal in which closing costs no penalty.
    *
    * @generated from field: evenkeel.v1.DepositTerms deposit = 10;
    */
   deposit?: DepositTerms | undefined;
 
   /**
-   * These four are for instalment loans in arrears, as in the institution's file. They are empty or 0 without rules.
+   * The yearly penalty rate on an instalment loan's overdue principal, on top of the loan's rate.
+   * This field and the three that follow are empty or 0 if the product has no rules for late
+   * payment.
    *
    * @generated from field: string penalty_rate = 11;
    */
   penaltyRate: string;
 
   /**
+   * The fee that is charged once for an instalment that is more than `late_fee_days` past due.
+   *
    * @generated from field: string late_fee = 12;
    */
   lateFee: string;
@@ -4278,6 +4355,9 @@ export type ProductTerms = Message<"evenkeel.v1.ProductTerms"> & {
   lateFeeDays: number;
 
   /**
+   * The days past due from which an instalment loan's interest is not income until it is paid. 0
+   * means never.
+   *
    * @generated from field: uint32 non_accrual_days = 14;
    */
   nonAccrualDays: number;
@@ -4291,34 +4371,35 @@ export const ProductTermsSchema: GenMessage<ProductTerms> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 86);
 
 /**
- * The fields are those of the institution's file. The product's `rate` is that of the lowest tier.
+ * The terms of a deposit product, with the fields of the institution's file. The product's `rate`
+ * is the rate of the lowest tier.
  *
  * @generated from message evenkeel.v1.DepositTerms
  */
 export type DepositTerms = Message<"evenkeel.v1.DepositTerms"> & {
   /**
-   * The code of the deposits' accounts.
+   * The account code of the deposits.
    *
    * @generated from field: uint32 code = 1;
    */
   code: number;
 
   /**
-   * `monthly`, `quarterly`, `yearly` or `maturity`.
+   * When interest is posted: `monthly`, `quarterly`, `yearly` or `maturity`.
    *
    * @generated from field: string post = 2;
    */
   post: string;
 
   /**
-   * `posted`, `daily` or `monthly`.
+   * When interest begins to earn interest: once it is `posted`, `daily` or `monthly`.
    *
    * @generated from field: string compound = 3;
    */
   compound: string;
 
   /**
-   * Interest goes to the current account.
+   * True if interest is posted to the current account.
    *
    * @generated from field: bool pay_out = 4;
    */
@@ -4330,28 +4411,29 @@ export type DepositTerms = Message<"evenkeel.v1.DepositTerms"> & {
   tiers: RateTier[];
 
   /**
-   * Each slice of the balance earns its own tier's rate.
+   * True if each slice of the balance earns its own tier's rate. Otherwise all of it earns the rate
+   * of the highest tier that it reaches.
    *
    * @generated from field: bool bands = 6;
    */
   bands: boolean;
 
   /**
-   * The share of interest that is withheld, such as `25%`.
+   * The percentage of interest that is withheld as tax, such as `25%`.
    *
    * @generated from field: string tax = 7;
    */
   tax: string;
 
   /**
-   * Shares of the tax that are withheld on top.
+   * Percentages of the tax that are withheld on top of it.
    *
    * @generated from field: repeated string surcharges = 8;
    */
   surcharges: string[];
 
   /**
-   * Set if closing a term deposit early costs something.
+   * The penalty for closing a term deposit early. Not set if that is free.
    *
    * @generated from field: evenkeel.v1.DepositPenalty penalty = 9;
    */
@@ -4366,26 +4448,29 @@ export const DepositTermsSchema: GenMessage<DepositTerms> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 87);
 
 /**
- * The penalty is the sum of these.
+ * The penalty for closing a term deposit early, which is the sum of `days`, `of_amount`,
+ * `of_interest` and `fee`.
  *
  * @generated from message evenkeel.v1.DepositPenalty
  */
 export type DepositPenalty = Message<"evenkeel.v1.DepositPenalty"> & {
   /**
-   * The simple interest of so many days on the amount with which the term began.
+   * The number of days of simple interest on the amount with which the term began.
    *
    * @generated from field: uint32 days = 1;
    */
   days: number;
 
   /**
-   * Shares of that amount, and of the interest that the term has earned.
+   * A percentage of the amount with which the term began.
    *
    * @generated from field: string of_amount = 2;
    */
   ofAmount: string;
 
   /**
+   * A percentage of the interest that the term has earned.
+   *
    * @generated from field: string of_interest = 3;
    */
   ofInterest: string;
@@ -4396,7 +4481,7 @@ export type DepositPenalty = Message<"evenkeel.v1.DepositPenalty"> & {
   fee: string;
 
   /**
-   * It is at most the term's interest after tax.
+   * True if the penalty is limited to the term's interest after tax.
    *
    * @generated from field: bool spares_principal = 5;
    */
@@ -4411,7 +4496,7 @@ export const DepositPenaltySchema: GenMessage<DepositPenalty> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 88);
 
 /**
- * A balance above this amount earns this yearly rate.
+ * An interest tier: a balance above the amount `above` earns the yearly `rate`.
  *
  * @generated from message evenkeel.v1.RateTier
  */
@@ -4444,7 +4529,7 @@ export type GetDayRequest = Message<"evenkeel.v1.GetDayRequest"> & {
   ledger: number;
 
   /**
-   * The default is the open day.
+   * The business day to return. The default is the open one.
    *
    * @generated from field: string day = 2;
    */
@@ -4486,7 +4571,7 @@ export const GetDayResponseSchema: GenMessage<GetDayResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 91);
 
 /**
- * The open day has only `day`.
+ * A business day. For the open day, only `day` is set.
  *
  * @generated from message evenkeel.v1.BusinessDay
  */
@@ -4502,21 +4587,21 @@ export type BusinessDay = Message<"evenkeel.v1.BusinessDay"> & {
   closed: boolean;
 
   /**
-   * `evenkeel day run` has booked its interest and charges.
+   * True if end-of-day processing (`evenkeel day run`) has booked the day's interest and charges.
    *
    * @generated from field: bool interest_booked = 3;
    */
   interestBooked: boolean;
 
   /**
-   * When it was closed, in nanoseconds since 1970.
+   * When the day was closed, in nanoseconds since 1970.
    *
    * @generated from field: fixed64 closed_timestamp = 4;
    */
   closedTimestamp: bigint;
 
   /**
-   * The epoch of the trial balance that closed it.
+   * The epoch of the trial balance that closed the day.
    *
    * @generated from field: uint32 epoch = 5;
    */
@@ -4530,7 +4615,7 @@ export type BusinessDay = Message<"evenkeel.v1.BusinessDay"> & {
   balances: DayBalance[];
 
   /**
-   * Ascending by unit. ListDays leaves them out.
+   * Each unit's cut-off time, ascending by unit. ListDays leaves them out.
    *
    * @generated from field: repeated evenkeel.v1.DayCut cuts = 7;
    */
@@ -4545,8 +4630,9 @@ export const BusinessDaySchema: GenMessage<BusinessDay> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 92);
 
 /**
- * What a unit booked up to and including this time belongs to the day, or to an earlier one. Pass it as `at`
- * to QueryAccounts to read that unit's closing balances.
+ * A business day's cut-off time in one unit. What the unit booked up to and including `timestamp`
+ * belongs to the day, or to an earlier one. Pass it as `at` to QueryAccounts to read that unit's
+ * closing balances.
  *
  * @generated from message evenkeel.v1.DayCut
  */
@@ -4574,7 +4660,7 @@ export const DayCutSchema: GenMessage<DayCut> = /*@__PURE__*/
  */
 export type DayBalance = Message<"evenkeel.v1.DayBalance"> & {
   /**
-   * Code 0 has what was on its way between units.
+   * The account code. Code 0 has the money that was in transit between units.
    *
    * @generated from field: uint32 code = 1;
    */
@@ -4605,14 +4691,14 @@ export type ListDaysRequest = Message<"evenkeel.v1.ListDaysRequest"> & {
   ledger: number;
 
   /**
-   * At most 100, which is also the default.
+   * The maximum number of days in a page, up to 100, which is also the default.
    *
    * @generated from field: uint32 limit = 2;
    */
   limit: number;
 
   /**
-   * The `next_page_token` of the page before.
+   * The previous page's `next_page_token`, or empty for the first page.
    *
    * @generated from field: string page_token = 3;
    */
@@ -4670,7 +4756,7 @@ export type CloseDayRequest = Message<"evenkeel.v1.CloseDayRequest"> & {
   ledger: number;
 
   /**
-   * A date that has ended is cut at its midnight, and any other now.
+   * The day to close. A date that has ended is cut off at its midnight, and any other date now.
    *
    * @generated from field: string day = 2;
    */
@@ -4769,14 +4855,14 @@ export type CloseYearResponse = Message<"evenkeel.v1.CloseYearResponse"> & {
   result: string;
 
   /**
-   * The account that has got it.
+   * The retained-earnings account that received the result.
    *
    * @generated from field: string account_id = 4;
    */
   accountId: string;
 
   /**
-   * The business day on which it was booked.
+   * The business day on which the result was booked.
    *
    * @generated from field: string day = 5;
    */
@@ -4805,15 +4891,15 @@ export type GetReportRequest = Message<"evenkeel.v1.GetReportRequest"> & {
   kind: ReportKind;
 
   /**
-   * The report ends with this day. The default is the last closed one.
+   * The last day of the report. The default is the last closed day.
    *
    * @generated from field: string day = 3;
    */
   day: string;
 
   /**
-   * The first day. The default is the start of the year of `day`, or for a journal that of its month. A balance
-   * sheet has none.
+   * The first day of the report. The default is the start of the year of `day`, or for a journal
+   * the start of its month. A balance sheet has none.
    *
    * @generated from field: string from_day = 4;
    */
@@ -4847,7 +4933,7 @@ export type GetReportResponse = Message<"evenkeel.v1.GetReportResponse"> & {
   day: string;
 
   /**
-   * False while the report lacks interest that `evenkeel day run` has yet to book.
+   * False while the report is missing interest that `evenkeel day run` has yet to book.
    *
    * @generated from field: bool interest_booked = 4;
    */
@@ -4892,7 +4978,7 @@ export type Journal = Message<"evenkeel.v1.Journal"> & {
   fromDay: string;
 
   /**
-   * Ascending by day. A code whose three amounts are 0 has none.
+   * The lines, ascending by day. An account code whose three amounts are 0 has no line.
    *
    * @generated from field: repeated evenkeel.v1.JournalLine lines = 2;
    */
@@ -4907,7 +4993,8 @@ export const JournalSchema: GenMessage<Journal> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 103);
 
 /**
- * Debits are positive. `opening` and `change` add up to `closing`, and a day's changes to 0.
+ * One account code's change on one day. Debits are positive. `opening` and `change` add up to
+ * `closing`, and the changes of a day add up to 0.
  *
  * @generated from message evenkeel.v1.JournalLine
  */
@@ -4918,14 +5005,14 @@ export type JournalLine = Message<"evenkeel.v1.JournalLine"> & {
   day: string;
 
   /**
-   * `day`, or `year_end` for what CloseYear has taken to retained earnings.
+   * `day`, or `year_end` for what CloseYear has transferred to retained earnings.
    *
    * @generated from field: string kind = 2;
    */
   kind: string;
 
   /**
-   * Code 0 has what was on its way between units.
+   * The account code. Code 0 has the money that was in transit between units.
    *
    * @generated from field: uint32 code = 3;
    */
@@ -4937,7 +5024,7 @@ export type JournalLine = Message<"evenkeel.v1.JournalLine"> & {
   name: string;
 
   /**
-   * As in ChartCode. Empty if the code has none.
+   * The account code's class, as in ChartCode. Empty if it has none.
    *
    * @generated from field: string code_class = 5;
    */
@@ -4967,7 +5054,7 @@ export const JournalLineSchema: GenMessage<JournalLine> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_bank, 104);
 
 /**
- * The total of `assets` is that of `liabilities` and `equity` together.
+ * The total of `assets` equals the totals of `liabilities` and `equity` together.
  *
  * @generated from message evenkeel.v1.BalanceSheet
  */
@@ -4983,14 +5070,14 @@ export type BalanceSheet = Message<"evenkeel.v1.BalanceSheet"> & {
   liabilities?: ReportSection | undefined;
 
   /**
-   * It ends with the results of earlier years and of the calendar year.
+   * The equity, which ends with the results of earlier years and of the current calendar year.
    *
    * @generated from field: evenkeel.v1.ReportSection equity = 3;
    */
   equity?: ReportSection | undefined;
 
   /**
-   * These are off the balance sheet. Debits are positive.
+   * The memo accounts, which are off the balance sheet. Debits are positive.
    *
    * @generated from field: evenkeel.v1.ReportSection memo = 4;
    */
@@ -5079,7 +5166,7 @@ export type ReportLine = Message<"evenkeel.v1.ReportLine"> & {
   kind: string;
 
   /**
-   * 0 unless the kind is `code` or `unclassified`.
+   * The account code. 0 unless the kind is `code` or `unclassified`.
    *
    * @generated from field: uint32 code = 2;
    */
@@ -5091,7 +5178,7 @@ export type ReportLine = Message<"evenkeel.v1.ReportLine"> & {
   name: string;
 
   /**
-   * Positive on the section's usual side.
+   * The amount, which is positive on the section's normal side.
    *
    * @generated from field: string amount = 4;
    */
@@ -5137,14 +5224,15 @@ export type GetLoanBookResponse = Message<"evenkeel.v1.GetLoanBookResponse"> & {
   message: string;
 
   /**
-   * The open day.
+   * The open business day.
    *
    * @generated from field: string day = 3;
    */
   day: string;
 
   /**
-   * Ascending. A loan without principal and with nothing due is in none.
+   * The bands, ascending by days past due. A loan without principal and with nothing due is in
+   * none.
    *
    * @generated from field: repeated evenkeel.v1.LoanBand bands = 4;
    */
@@ -5156,7 +5244,7 @@ export type GetLoanBookResponse = Message<"evenkeel.v1.GetLoanBookResponse"> & {
   writtenOffLoans: number;
 
   /**
-   * This much of what was written off is not recovered.
+   * The written-off amount that is not recovered.
    *
    * @generated from field: string claims = 6;
    */
@@ -5182,7 +5270,7 @@ export type LoanBand = Message<"evenkeel.v1.LoanBand"> & {
   fromDays: number;
 
   /**
-   * 0 in the last band, which has no end.
+   * The band's highest days past due. 0 in the last band, which has no end.
    *
    * @generated from field: uint32 to_days = 2;
    */
@@ -5199,7 +5287,7 @@ export type LoanBand = Message<"evenkeel.v1.LoanBand"> & {
   principal: string;
 
   /**
-   * This much of their interest and principal has fallen due and is not paid.
+   * The interest and principal of the band's loans that have fallen due and are not paid.
    *
    * @generated from field: string due = 5;
    */
@@ -5276,21 +5364,21 @@ export const ClaimNameResponseSchema: GenMessage<ClaimNameResponse> = /*@__PURE_
  */
 export type ResolveNamesRequest = Message<"evenkeel.v1.ResolveNamesRequest"> & {
   /**
-   * 0 means all ledgers in which the caller may make this call.
+   * The ledger to search. 0 means all ledgers in which the caller may make this call.
    *
    * @generated from field: uint32 ledger = 1;
    */
   ledger: number;
 
   /**
-   * At most 100.
+   * The IBANs or account numbers to look up, at most 100.
    *
    * @generated from field: repeated string names = 2;
    */
   names: string[];
 
   /**
-   * At most 100.
+   * The accounts whose names are returned, at most 100.
    *
    * @generated from field: repeated string account_ids = 3;
    */
@@ -5383,7 +5471,7 @@ export type AccountNames = Message<"evenkeel.v1.AccountNames"> & {
   accountId: string;
 
   /**
-   * Oldest first. A name whose text was erased is left out.
+   * The account's IBANs or account numbers, oldest first. A name whose text was erased is left out.
    *
    * @generated from field: repeated string names = 2;
    */
@@ -5409,28 +5497,28 @@ export const BankStatus = {
   UNSPECIFIED: 0,
 
   /**
-   * The call has only read.
+   * Success: the call only read, and changed nothing.
    *
    * @generated from enum value: BANK_STATUS_OK = 1;
    */
   OK: 1,
 
   /**
-   * This call has done it.
+   * Success: this call made the change.
    *
    * @generated from enum value: BANK_STATUS_CREATED = 2;
    */
   CREATED: 2,
 
   /**
-   * An earlier call has done it, and the response has that result.
+   * Success: an earlier call made the change, and the response has its result.
    *
    * @generated from enum value: BANK_STATUS_EXISTS = 3;
    */
   EXISTS: 3,
 
   /**
-   * The ledger does not exist, or is no institution.
+   * The ledger does not exist, or is not an institution's.
    *
    * @generated from enum value: BANK_STATUS_INSTITUTION_UNKNOWN = 4;
    */
@@ -5451,29 +5539,29 @@ export const BankStatus = {
   LOAN_UNKNOWN: 6,
 
   /**
-   * The borrower has a loan with other values.
+   * The borrower already has this loan, with other values.
    *
    * @generated from enum value: BANK_STATUS_LOAN_DIFFERS = 7;
    */
   LOAN_DIFFERS: 7,
 
   /**
-   * The amount is more than the credit that is left, or an overdraft limit is below what is used. A refused
-   * draw needs a new id.
+   * The amount exceeds the remaining credit, or an overdraft limit is below the amount in use. A
+   * refused draw needs a new id.
    *
    * @generated from enum value: BANK_STATUS_OVER_LIMIT = 8;
    */
   OVER_LIMIT: 8,
 
   /**
-   * The current account has too little. The order may keep its id.
+   * The current account has insufficient funds. The order may be sent again with the same id.
    *
    * @generated from enum value: BANK_STATUS_INSUFFICIENT_FUNDS = 9;
    */
   INSUFFICIENT_FUNDS: 9,
 
   /**
-   * One of the loan's accounts is blocked.
+   * One of the loan's accounts is blocked (frozen).
    *
    * @generated from enum value: BANK_STATUS_ACCOUNT_BLOCKED = 10;
    */
@@ -5529,7 +5617,8 @@ export const BankStatus = {
   DAY_NOT_CLOSED: 17,
 
   /**
-   * The open day has ended and must be closed first. The order may keep its id.
+   * The open business day has ended and must be closed first. The order may be sent again with the
+   * same id.
    *
    * @generated from enum value: BANK_STATUS_DAY_STALE = 18;
    */
@@ -5543,7 +5632,7 @@ export const BankStatus = {
   ACCOUNT_UNKNOWN: 19,
 
   /**
-   * Another account has the name.
+   * Another account has that IBAN or account number.
    *
    * @generated from enum value: BANK_STATUS_NAME_TAKEN = 20;
    */
@@ -5578,7 +5667,7 @@ export const BankStatus = {
   IN_ARREARS: 24,
 
   /**
-   * The loan is written off, and takes only repayments.
+   * The loan is written off, and accepts only repayments.
    *
    * @generated from enum value: BANK_STATUS_WRITTEN_OFF = 25;
    */
@@ -5592,14 +5681,16 @@ export const BankStatus = {
   NOTHING_OWED: 26,
 
   /**
-   * The id begins with a time from before the horizon, and the loan has no such order. Use a new id.
+   * The id begins with a time before the archive horizon, and the loan has no such order. Use a new
+   * id.
    *
    * @generated from enum value: BANK_STATUS_ID_TOO_OLD = 27;
    */
   ID_TOO_OLD: 27,
 
   /**
-   * The order was booked before the horizon, and is not booked again. Its receipt is archived.
+   * The order was booked before the archive horizon, and is not booked again. Its receipt is
+   * archived.
    *
    * @generated from enum value: BANK_STATUS_ARCHIVED = 28;
    */
@@ -5634,7 +5725,7 @@ export const BankStatus = {
   DAY_NOT_WORKED: 32,
 
   /**
-   * The year was closed into another code, or together with a later year.
+   * The year was closed into another account code, or together with a later year.
    *
    * @generated from enum value: BANK_STATUS_YEAR_CLOSED = 33;
    */
@@ -5669,14 +5760,14 @@ export const BankStatus = {
   ORDER_UNKNOWN: 37,
 
   /**
-   * The institution's first day or time zone is fixed, and another one.
+   * The institution has another first day or time zone, which can no longer be changed.
    *
    * @generated from enum value: BANK_STATUS_INSTITUTION_DIFFERS = 38;
    */
   INSTITUTION_DIFFERS: 38,
 
   /**
-   * The terms do not fit those that the product has.
+   * The terms are incompatible with the product's existing terms.
    *
    * @generated from enum value: BANK_STATUS_TERMS_DIFFER = 39;
    */
@@ -5690,14 +5781,15 @@ export const BankStatus = {
   DAY_CLOSED: 40,
 
   /**
-   * The day has another total than the books give now. `evenkeel day check` may tell why.
+   * The day's recorded total differs from what the books add up to now. `evenkeel day check` may
+   * show why.
    *
    * @generated from enum value: BANK_STATUS_TOTALS_DIFFER = 41;
    */
   TOTALS_DIFFER: 41,
 
   /**
-   * The refund is for more than is paid of the fees.
+   * The refund is for more than was paid of the fees.
    *
    * @generated from enum value: BANK_STATUS_MORE_THAN_PAID = 42;
    */
@@ -5782,7 +5874,8 @@ export const ReportKind = {
   PROFIT_AND_LOSS: 2,
 
   /**
-   * It has up to 366 days, and is refused with `day_not_worked` until the last has its interest.
+   * The journal, of up to 366 days. Refused with `day_not_worked` until the last day's interest is
+   * booked.
    *
    * @generated from enum value: REPORT_KIND_JOURNAL = 3;
    */
@@ -5801,44 +5894,51 @@ export const ReportKindSchema: GenEnum<ReportKind> = /*@__PURE__*/
   enumDesc(file_evenkeel_v1_bank, 2);
 
 /**
- * Keeps the customers' accounts, deposits, loans, business days, reports and account names of institutions, which `evenkeel bank open`
- * makes. Every server offers it. A request names an institution by the number of its `ledger`, and a loan by
- * that, the `borrower`, which is a party's number, and its number `loan`, which is 0 unless it is given.
- * Calls about accounts and deposits name that party as the `customer`.
+ * Manages the customer accounts, deposits, loans, business days, reports and account names of
+ * institutions. An institution is a bank with a ledger of its own, which `evenkeel bank open`
+ * creates. Every server offers this service.
+ *
+ * A request identifies an institution by the number of its `ledger`. It identifies a loan by
+ * `ledger`, the `borrower`, which is a party's (customer's) number, and the loan's number `loan`,
+ * which defaults to 0. Calls about accounts and deposits name that party as the `customer`.
  *
  * ## Numbers and days
  *
- * Ids, borrowers and amounts are strings of decimal digits. Amounts count the smallest unit of the currency, so
- * 12.50 at scale 2 is `1250`, and `12.50` is refused. An amount in a response may begin with a minus sign. Days
- * are written `2026-01-31`, and yearly rates `8.25%`.
+ * Ids, borrowers and amounts are strings of decimal digits. Amounts count the smallest unit of the
+ * currency, so 12.50 at scale 2 is `1250`, and `12.50` is refused. An amount in a response may
+ * begin with a minus sign. Days are written `2026-01-31`, and yearly rates `8.25%`.
  *
  * ## Retries
  *
- * An order has an `id` from 1 to 2^128-2, which the caller chooses before the first try. It becomes the id of
- * the order's first transfer. Sent again to any server, the order answers `exists`
- * with the result of the first booking. OpenLoan is identified by its borrower and `loan`, CloseDay by its day, and
- * ClaimName by its name. The calls that open or close an account, a deposit or a year need no id either.
+ * An order is a request that changes a loan. It has an `id` from 1 to 2^128-2, which the caller
+ * chooses before the first try, and which becomes the id of the order's first transfer. Orders are
+ * idempotent: sent again to any server, an order answers `exists` with the result of the first
+ * booking. OpenLoan is identified by its borrower and `loan`, CloseDay by its day, and ClaimName by
+ * its name. The calls that open or close an account, a deposit or a year need no id either.
  *
  * ## Refusals and errors
  *
- * A refusal is a `status` in the response, with a `message` for people. The other fields are then empty. gRPC
- * errors mean what they do in the service Ledger. INVALID_ARGUMENT names the field. After UNAVAILABLE,
- * RESOURCE_EXHAUSTED or DEADLINE_EXCEEDED, send the same request again. UNAVAILABLE also means that other
- * orders kept changing the loan. An error with the trailer `evenkeel-partly-done` came after some of the
- * call's steps were booked. The same request completes it, once the cause is removed.
+ * A refusal is a `status` in the response, with a `message` for people. The other fields are then
+ * empty. gRPC errors have the same meaning as in the service Ledger. INVALID_ARGUMENT names the
+ * field. After UNAVAILABLE, RESOURCE_EXHAUSTED or DEADLINE_EXCEEDED, send the same request again.
+ * UNAVAILABLE can also mean that other orders kept changing the loan. An error with the trailer
+ * `evenkeel-partly-done` came after some of the call's steps were booked. The same request
+ * completes the call, once the cause is removed.
  *
  * ## Rights
  *
- * The role `lender` allows all calls in its ledgers. Without it, a call that only reads needs `reader` for all
- * codes of the ledger. Any other call needs both `reader` and `writer` for all codes, and a ledger that is not
- * reserved. OpenInstitution needs `operator` too. The role `compliance` allows ResolveNames.
+ * The role `lender` allows all calls in its ledgers. Without it, a call that only reads needs
+ * `reader` for all codes of the ledger. Any other call needs both `reader` and `writer` for all
+ * codes, and a ledger that is not reserved. OpenInstitution needs `operator` too. The role
+ * `compliance` allows ResolveNames.
  *
  * @generated from service evenkeel.v1.Bank
  */
 export const Bank: GenService<{
   /**
-   * Opens a customer's current account with its IBAN or account number. Loans and deposits pay into this
-   * account. A repeat completes a call that broke off. A repeat with another name is `account_differs`.
+   * Opens a customer's current account with its IBAN or account number. Loans and deposits pay into
+   * this account. Repeating an interrupted call completes it. A repeat with another name is refused
+   * with `account_differs`.
    *
    * @generated from rpc evenkeel.v1.Bank.OpenAccount
    */
@@ -5848,9 +5948,10 @@ export const Bank: GenService<{
     output: typeof OpenAccountResponseSchema;
   },
   /**
-   * Posts the last interest of an overdraft, ends its limit, pays out the rest and closes a customer's current
-   * account, all at once. It is `account_in_use` while anything depends on the account, or it is overdrawn.
-   * A repeat with another `to` is `account_differs`.
+   * Closes a customer's current account. In one atomic step it posts the last interest of an
+   * overdraft, ends the overdraft limit and pays out the balance. Refused with `account_in_use`
+   * while anything depends on the account, or it is overdrawn. A repeat with another `to` is
+   * refused with `account_differs`.
    *
    * @generated from rpc evenkeel.v1.Bank.CloseAccount
    */
@@ -5860,7 +5961,7 @@ export const Bank: GenService<{
     output: typeof CloseAccountResponseSchema;
   },
   /**
-   * Returns a customer's current account and deposits. ListLoans gives the loans.
+   * Returns a customer's current account and deposits. ListLoans returns the loans.
    *
    * @generated from rpc evenkeel.v1.Bank.GetCustomer
    */
@@ -5881,8 +5982,8 @@ export const Bank: GenService<{
     output: typeof GetStatementResponseSchema;
   },
   /**
-   * Gives a current account an overdraft limit, changes it, or ends it with 0. A repeat is `exists`. A limit
-   * below what is used is `over_limit`.
+   * Sets or changes the overdraft limit of a current account, or ends it with 0. A repeat answers
+   * `exists`. A limit below the amount in use is refused with `over_limit`.
    *
    * @generated from rpc evenkeel.v1.Bank.SetOverdraft
    */
@@ -5892,8 +5993,9 @@ export const Bank: GenService<{
     output: typeof SetOverdraftResponseSchema;
   },
   /**
-   * Opens savings, or with `until` a term deposit. A repeat completes a call that broke off. A repeat with
-   * other values is `deposit_differs`. Savings are then paid in and out by ordinary transfers.
+   * Opens a savings account, or with `until` a term deposit. Money is then paid into and out of
+   * savings by ordinary transfers. Repeating an interrupted call completes it. A repeat with other
+   * values is refused with `deposit_differs`.
    *
    * @generated from rpc evenkeel.v1.Bank.OpenDeposit
    */
@@ -5913,8 +6015,9 @@ export const Bank: GenService<{
     output: typeof GetDepositResponseSchema;
   },
   /**
-   * Posts the interest of all closed days, takes a penalty, pays the rest into the current account and closes
-   * the deposit, all at once. The day's work does this for a term deposit that matures and does not renew.
+   * Closes a deposit. In one atomic step it posts the interest of all closed days, takes any
+   * penalty and pays the rest into the current account. End-of-day processing does this for a term
+   * deposit that matures and does not renew.
    *
    * @generated from rpc evenkeel.v1.Bank.CloseDeposit
    */
@@ -5934,8 +6037,8 @@ export const Bank: GenService<{
     output: typeof PreviewCloseDepositResponseSchema;
   },
   /**
-   * Opens a credit line, or with a `schedule` an instalment loan. A repeat completes a call that broke off. A
-   * repeat with other values is `loan_differs`.
+   * Opens a credit line, or with a `schedule` an instalment loan. Repeating an interrupted call
+   * completes it. A repeat with other values is refused with `loan_differs`.
    *
    * @generated from rpc evenkeel.v1.Bank.OpenLoan
    */
@@ -5965,7 +6068,8 @@ export const Bank: GenService<{
     output: typeof ListLoansResponseSchema;
   },
   /**
-   * Works out a schedule, as `evenkeel loan plan` does. It needs no institution, and books nothing.
+   * Calculates a repayment schedule, as `evenkeel loan plan` does. It needs no institution, and
+   * books nothing.
    *
    * @generated from rpc evenkeel.v1.Bank.PreviewSchedule
    */
@@ -5985,7 +6089,8 @@ export const Bank: GenService<{
     output: typeof SetLimitResponseSchema;
   },
   /**
-   * Pays an amount of the credit into the borrower's current account. An instalment loan is drawn once.
+   * Pays an amount of the loan out into the borrower's current account. An instalment loan is drawn
+   * only once.
    *
    * @generated from rpc evenkeel.v1.Bank.Draw
    */
@@ -5995,8 +6100,9 @@ export const Bank: GenService<{
     output: typeof DrawResponseSchema;
   },
   /**
-   * Charges the interest of all closed days, and pays debts from the current account in the order of the
-   * product's terms. What is left over stays on the current account. After a write-off it pays the claim.
+   * Charges the interest of all closed days, and pays the loan's debts from the current account,
+   * allocated by the product's terms. What is left over stays on the current account. After a
+   * write-off it pays the written-off debt (the claim).
    *
    * @generated from rpc evenkeel.v1.Bank.Repay
    */
@@ -6006,7 +6112,8 @@ export const Bank: GenService<{
     output: typeof RepayResponseSchema;
   },
   /**
-   * Takes back a repayment that has bounced. The loan then stands as if it had never been made.
+   * Reverses a repayment that has bounced. The loan is recalculated as if the repayment had never
+   * been made.
    *
    * @generated from rpc evenkeel.v1.Bank.ReverseRepayment
    */
@@ -6026,7 +6133,7 @@ export const Bank: GenService<{
     output: typeof ChargeFeeResponseSchema;
   },
   /**
-   * Books a draw or a repayment that belongs to an earlier day, with the difference in interest.
+   * Books a backdated draw or repayment, with the difference in interest.
    *
    * @generated from rpc evenkeel.v1.Bank.Correct
    */
@@ -6036,7 +6143,7 @@ export const Bank: GenService<{
     output: typeof CorrectResponseSchema;
   },
   /**
-   * Takes all that is owed on a loan to the losses. The borrower still owes it as a claim.
+   * Writes off all that is owed on a loan as a loss. The borrower still owes it as a claim.
    *
    * @generated from rpc evenkeel.v1.Bank.WriteOff
    */
@@ -6046,7 +6153,8 @@ export const Bank: GenService<{
     output: typeof WriteOffResponseSchema;
   },
   /**
-   * Gives an instalment loan new terms from a day on. If that day is past, the difference is booked today.
+   * Changes the terms of an instalment loan from a given day on. If that day is past, the
+   * difference is booked today.
    *
    * @generated from rpc evenkeel.v1.Bank.ChangeLoan
    */
@@ -6076,7 +6184,7 @@ export const Bank: GenService<{
     output: typeof WaiveResponseSchema;
   },
   /**
-   * Gives fees that were paid, late charges too, back to the current account.
+   * Refunds paid fees, including late charges, to the current account.
    *
    * @generated from rpc evenkeel.v1.Bank.RefundFee
    */
@@ -6096,7 +6204,7 @@ export const Bank: GenService<{
     output: typeof CancelLoanResponseSchema;
   },
   /**
-   * Takes back a write-off, or on an instalment loan also new terms or a waiver.
+   * Undoes a write-off, or on an instalment loan also new terms or a waiver.
    *
    * @generated from rpc evenkeel.v1.Bank.UndoOrder
    */
@@ -6106,8 +6214,9 @@ export const Bank: GenService<{
     output: typeof UndoOrderResponseSchema;
   },
   /**
-   * Brings a running instalment loan from another system, as a row of `evenkeel loan import` does. A repeat
-   * completes a call that broke off. A repeat with other values is `loan_differs`.
+   * Imports a running instalment loan from another system, as a row of `evenkeel loan import` does.
+   * Repeating an interrupted call completes it. A repeat with other values is refused with
+   * `loan_differs`.
    *
    * @generated from rpc evenkeel.v1.Bank.ImportLoan
    */
@@ -6117,8 +6226,8 @@ export const Bank: GenService<{
     output: typeof ImportLoanResponseSchema;
   },
   /**
-   * Does what ImportLoan does for up to 512 loans, far faster. It checks all of them before it books any. A repeat
-   * completes a call that broke off.
+   * Imports up to 512 loans as ImportLoan does, but far faster. It checks all of them before it
+   * books any. Repeating an interrupted call completes it.
    *
    * @generated from rpc evenkeel.v1.Bank.ImportLoans
    */
@@ -6128,8 +6237,8 @@ export const Bank: GenService<{
     output: typeof ImportLoansResponseSchema;
   },
   /**
-   * Brings up to 512 running deposits from another system, with their accrued interest. It checks all of them before
-   * it books any. A repeat completes a call that broke off.
+   * Imports up to 512 running deposits from another system, with their accrued interest. It checks
+   * all of them before it books any. Repeating an interrupted call completes it.
    *
    * @generated from rpc evenkeel.v1.Bank.ImportDeposits
    */
@@ -6139,8 +6248,9 @@ export const Bank: GenService<{
     output: typeof ImportDepositsResponseSchema;
   },
   /**
-   * Opens an institution, or adds terms and codes to one, as `evenkeel bank open` does. It needs `operator`,
-   * beside the rights of any other write. A repeat changes nothing.
+   * Opens an institution, or adds product terms and account codes to one, as `evenkeel bank open`
+   * does. It needs `operator`, in addition to the rights of any other write. A repeat changes
+   * nothing.
    *
    * @generated from rpc evenkeel.v1.Bank.OpenInstitution
    */
@@ -6170,7 +6280,8 @@ export const Bank: GenService<{
     output: typeof GetInstitutionResponseSchema;
   },
   /**
-   * Returns a business day, which is either closed or the open one. A later day is `day_in_future`.
+   * Returns a business day, which is either closed or the open one. A later day is refused with
+   * `day_in_future`.
    *
    * @generated from rpc evenkeel.v1.Bank.GetDay
    */
@@ -6190,8 +6301,8 @@ export const Bank: GenService<{
     output: typeof ListDaysResponseSchema;
   },
   /**
-   * Closes a business day, and leaves its interest and charges to WorkDays. To close a date that has
-   * ended, the server needs a replica of every unit. One that lacks some answers UNAVAILABLE.
+   * Closes a business day, and leaves its interest and charges to WorkDays. To close a date that
+   * has ended, the server needs a replica of every unit. Otherwise it answers UNAVAILABLE.
    *
    * @generated from rpc evenkeel.v1.Bank.CloseDay
    */
@@ -6201,8 +6312,9 @@ export const Bank: GenService<{
     output: typeof CloseDayResponseSchema;
   },
   /**
-   * Books the interest, charges, postings and collections of closed days that lack them, as `evenkeel day run`
-   * does. If the deadline cuts a day short, the next call goes on from there, on any server.
+   * Runs end-of-day processing, as `evenkeel day run` does: books the interest, charges, postings
+   * and collections that closed days still need. If the deadline interrupts a day, the next call
+   * resumes there, on any server.
    *
    * @generated from rpc evenkeel.v1.Bank.WorkDays
    */
@@ -6212,7 +6324,8 @@ export const Bank: GenService<{
     output: typeof WorkDaysResponseSchema;
   },
   /**
-   * Takes the result of a calendar year to retained earnings. Its last day must have its interest.
+   * Transfers the result of a calendar year to retained earnings. The interest of the year's last
+   * day must be booked.
    *
    * @generated from rpc evenkeel.v1.Bank.CloseYear
    */
@@ -6232,7 +6345,8 @@ export const Bank: GenService<{
     output: typeof GetReportResponseSchema;
   },
   /**
-   * Returns the loans by days past due. It reads every loan, so a large institution needs a long deadline.
+   * Returns the loan portfolio, grouped by days past due. It reads every loan, so a large
+   * institution needs a long deadline.
    *
    * @generated from rpc evenkeel.v1.Bank.GetLoanBook
    */
@@ -6242,7 +6356,8 @@ export const Bank: GenService<{
     output: typeof GetLoanBookResponseSchema;
   },
   /**
-   * Gives an account an IBAN or account number for good. The ledger need not be an institution's.
+   * Permanently assigns an IBAN or account number to an account. The ledger need not be an
+   * institution's.
    *
    * @generated from rpc evenkeel.v1.Bank.ClaimName
    */
@@ -6252,7 +6367,7 @@ export const Bank: GenService<{
     output: typeof ClaimNameResponseSchema;
   },
   /**
-   * Returns the accounts that have some names, and the names that some accounts have.
+   * Looks up accounts by name (IBAN or account number), and names by account.
    *
    * @generated from rpc evenkeel.v1.Bank.ResolveNames
    */

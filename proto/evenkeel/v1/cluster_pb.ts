@@ -17,28 +17,31 @@ export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
  */
 export type ArchiveRequest = Message<"evenkeel.v1.ArchiveRequest"> & {
   /**
-   * The horizon of a base, as the JSON that `evenkeel archive --dry-run --json` prints under this name.
+   * The archive horizon of a base backup, as the JSON that `evenkeel archive --dry-run --json`
+   * prints under `horizon`.
    *
    * @generated from field: string horizon = 1;
    */
   horizon: string;
 
   /**
-   * These feeds may be behind the horizon, and are then forgotten. `CALLER/*` stands for all of one caller.
+   * The names of feeds that may be behind the archive horizon, and are then forgotten. `CALLER/*`
+   * means all feeds of one caller.
    *
    * @generated from field: repeated string ignored_feeds = 2;
    */
   ignoredFeeds: string[];
 
   /**
-   * Only check the horizon.
+   * Only check whether the archive horizon could be set.
    *
    * @generated from field: bool dry_run = 3;
    */
   dryRun: boolean;
 
   /**
-   * The institutions in these ledgers may have an open day before the horizon, or unreadable control records.
+   * The ledgers whose institutions do not prevent archiving, even with an open business day before
+   * the horizon, or with unreadable control records.
    *
    * @generated from field: repeated uint32 ignored_ledgers = 4;
    */
@@ -70,14 +73,15 @@ export const ArchiveResponseSchema: GenMessage<ArchiveResponse> = /*@__PURE__*/
  */
 export type ReportFeedRequest = Message<"evenkeel.v1.ReportFeedRequest"> & {
   /**
-   * Up to 256 characters, the same at every start. The cluster puts the caller's name before it.
+   * The feed's name, of up to 256 characters. It must be the same after each restart. The cluster
+   * prefixes it with the caller's name.
    *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * The reader has stored the events of all units from before this time.
+   * The time, in nanoseconds since 1970, before which the feed has stored the events of all units.
    *
    * @generated from field: fixed64 before_timestamp = 2;
    */
@@ -127,14 +131,14 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   clusterId: string;
 
   /**
-   * The highest protocol version that the answering server speaks with others.
+   * The highest protocol version that the answering server speaks with other servers.
    *
    * @generated from field: uint32 protocol_version = 2;
    */
   protocolVersion: number;
 
   /**
-   * The server that answers.
+   * The id of the answering server.
    *
    * @generated from field: uint32 server_id = 3;
    */
@@ -166,23 +170,25 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   units: Unit[];
 
   /**
-   * The registry's leader, as far as the answering server knows. 0 = it knows none.
+   * The leader of the registry (the Raft group for cluster metadata), as far as the answering
+   * server knows. 0 if it knows none.
    *
    * @generated from field: uint32 registry_leader_server_id = 9;
    */
   registryLeaderServerId: number;
 
   /**
-   * Why the answering server has avoided leading within the last seconds: "disk stalled", "event loop
-   * stalled", "disk full", "books locked by another program", "registry behind" or "clock off". Empty if it
-   * is healthy.
+   * The health problem because of which the answering server has avoided leading within the last
+   * seconds: "disk stalled", "event loop stalled", "disk full", "books locked by another program",
+   * "registry behind" or "clock off". Empty if it is healthy.
    *
    * @generated from field: string ailment = 10;
    */
   ailment: string;
 
   /**
-   * The answering server's clock minus the median of its own and those of the servers that it reaches.
+   * The answering server's clock minus the median of the clocks of itself and all servers that it
+   * reaches.
    *
    * @generated from field: sint64 clock_error_ms = 11;
    */
@@ -226,7 +232,7 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   program?: Program | undefined;
 
   /**
-   * The certificate that the answering server uses. Absent: it has no TLS.
+   * The certificate that the answering server uses. Absent if it has no TLS.
    *
    * @generated from field: evenkeel.v1.Tls tls = 17;
    */
@@ -240,15 +246,15 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   access?: AccessStatus | undefined;
 
   /**
-   * What commits are configured to survive. Each unit reports whether it has switched to this. Unspecified
-   * from a release that knows only zones.
+   * The failure that commits are configured to survive. Each unit reports whether it has switched
+   * to this rule. Unspecified from a release that knows only zones.
    *
    * @generated from field: evenkeel.v1.Survives survives = 19;
    */
   survives: Survives;
 
   /**
-   * The number of voting replicas of a unit that has a placement.
+   * The number of voting replicas of each unit that has a `placement`.
    *
    * @generated from field: uint32 copies = 20;
    */
@@ -269,7 +275,7 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   roomBytes: bigint;
 
   /**
-   * Absent if the cluster has no arbiter.
+   * The state of the arbiter, the tie-breaker between two cities. Absent if the cluster has none.
    *
    * @generated from field: evenkeel.v1.ArbiterStatus arbiter = 27;
    */
@@ -283,21 +289,23 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   usage?: Usage | undefined;
 
   /**
-   * Absent if the answering server has no console that other machines can reach.
+   * The answering server's web console. Absent if it has none that other machines can reach.
    *
    * @generated from field: evenkeel.v1.ConsoleInfo console = 24;
    */
   console?: ConsoleInfo | undefined;
 
   /**
-   * Absent from releases up to 0.2.0.
+   * The certificate names of the servers and the ids of removed ones, for a new server. Absent from
+   * releases up to 0.2.0.
    *
    * @generated from field: evenkeel.v1.Roster roster = 25;
    */
   roster?: Roster | undefined;
 
   /**
-   * Absent from older releases, and while the answering server does not have the registry.
+   * The cluster's readiness for a disaster promotion, and its predecessor clusters. Absent from
+   * older releases, and while the answering server does not have the cluster registry.
    *
    * @generated from field: evenkeel.v1.Promotion promotion = 26;
    */
@@ -311,7 +319,7 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   forecast?: Forecast | undefined;
 
   /**
-   * Absent from older releases.
+   * The archive horizon and the progress of archiving. Absent from older releases.
    *
    * @generated from field: evenkeel.v1.ArchiveStatus archive = 41;
    */
@@ -333,21 +341,22 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   timeMs: bigint;
 
   /**
-   * This is a server for tests, whose clock may jump forward at any moment.
+   * True for a test server, whose clock may jump forward at any moment.
    *
    * @generated from field: bool movable_clock = 44;
    */
   movableClock: boolean;
 
   /**
-   * The clock of the answering server's machine has jumped ahead by this much, which the server ignores.
+   * The size of a forward jump of the machine's clock, which the answering server ignores.
    *
    * @generated from field: uint64 clock_jump_ms = 45;
    */
   clockJumpMs: bigint;
 
   /**
-   * Absent from releases up to 0.4.0.
+   * The answering server's consensus timeouts, and the round-trip times to its peers. Absent from
+   * releases up to 0.4.0.
    *
    * @generated from field: evenkeel.v1.Timing timing = 46;
    */
@@ -362,7 +371,7 @@ export const GetTopologyResponseSchema: GenMessage<GetTopologyResponse> = /*@__P
   messageDesc(file_evenkeel_v1_cluster, 5);
 
 /**
- * The answering server's settings in `consensus`, and how far away its peers are.
+ * The answering server's `consensus` settings, and the round-trip times to its peers.
  *
  * @generated from message evenkeel.v1.Timing
  */
@@ -393,25 +402,31 @@ export type Timing = Message<"evenkeel.v1.Timing"> & {
   shrinkAfterMs: number;
 
   /**
-   * The ends of `candidacyCityMs`.
+   * The shortest election timeout in a city that has a zone with a leader weight
+   * (`candidacyCityMs.min`).
    *
    * @generated from field: uint32 city_min_ms = 6;
    */
   cityMinMs: number;
 
   /**
+   * The longest election timeout in a city that has a zone with a leader weight
+   * (`candidacyCityMs.max`).
+   *
    * @generated from field: uint32 city_max_ms = 7;
    */
   cityMaxMs: number;
 
   /**
-   * The ends of `candidacyRemoteMs`.
+   * The shortest election timeout in a city without a leader weight (`candidacyRemoteMs.min`).
    *
    * @generated from field: uint32 remote_min_ms = 8;
    */
   remoteMinMs: number;
 
   /**
+   * The longest election timeout in a city without a leader weight (`candidacyRemoteMs.max`).
+   *
    * @generated from field: uint32 remote_max_ms = 9;
    */
   remoteMaxMs: number;
@@ -430,7 +445,7 @@ export const TimingSchema: GenMessage<Timing> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 6);
 
 /**
- * The last round trip of a heartbeat to a peer that took at most 200 ms.
+ * The latest round-trip time of a heartbeat to one peer. Round trips above 200 ms are ignored.
  *
  * @generated from message evenkeel.v1.RoundTrip
  */
@@ -454,7 +469,7 @@ export const RoundTripSchema: GenMessage<RoundTrip> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 7);
 
 /**
- * The horizon, and how far the answering server has come with it.
+ * The archive horizon, and the answering server's progress in deleting the rows up to it.
  *
  * @generated from message evenkeel.v1.ArchiveStatus
  */
@@ -467,49 +482,50 @@ export type ArchiveStatus = Message<"evenkeel.v1.ArchiveStatus"> & {
   minimumDays: number;
 
   /**
-   * Rows up to the seals of this epoch are archived. 0 = none are.
+   * The epoch of the archive horizon: rows up to its seals are archived. 0 if nothing is archived.
    *
    * @generated from field: uint32 epoch = 2;
    */
   epoch: number;
 
   /**
-   * The time of the last of these seals, in milliseconds since 1970.
+   * The time of the latest seal of the horizon's epoch, in milliseconds since 1970.
    *
    * @generated from field: uint64 time_ms = 3;
    */
   timeMs: bigint;
 
   /**
-   * The server's replicas that have adopted this horizon.
+   * The units whose replica on this server has adopted the archive horizon.
    *
    * @generated from field: repeated uint32 adopted_unit_ids = 4;
    */
   adoptedUnitIds: number[];
 
   /**
-   * The server's replicas that still have rows to delete.
+   * The units whose replica on this server still has archived rows to delete.
    *
    * @generated from field: repeated uint32 deleting_unit_ids = 5;
    */
   deletingUnitIds: number[];
 
   /**
-   * Why deleting has failed, for each unit where it has. It is tried again every minute.
+   * Why deleting archived rows has failed, for each unit where it has. It is tried again every
+   * minute.
    *
    * @generated from field: repeated string problems = 6;
    */
   problems: string[];
 
   /**
-   * The SHA-256 of the manifest of the horizon's base, in hex.
+   * The SHA-256 of the manifest of the base backup at the horizon, in hex.
    *
    * @generated from field: string base_hash = 7;
    */
   baseHash: string;
 
   /**
-   * A server without an audit log refuses Archive.
+   * Whether the server keeps audit logs. A server without them refuses Archive.
    *
    * @generated from field: bool has_audit_log = 8;
    */
@@ -531,14 +547,14 @@ export const ArchiveStatusSchema: GenMessage<ArchiveStatus> = /*@__PURE__*/
  */
 export type Forecast = Message<"evenkeel.v1.Forecast"> & {
   /**
-   * Growth has been measured for this long. 0 = it is not known yet.
+   * The period over which growth has been measured. 0 if growth is not known yet.
    *
    * @generated from field: double measured_ms = 1;
    */
   measuredMs: number;
 
   /**
-   * Days until the disk is full. -1 = the replicas do not grow, or their growth is not known yet.
+   * Days until the disk is full. -1 if the replicas do not grow, or their growth is not known yet.
    *
    * @generated from field: double disk_days = 2;
    */
@@ -557,47 +573,52 @@ export type Forecast = Message<"evenkeel.v1.Forecast"> & {
   diskBytesPerDay: number;
 
   /**
-   * Days until new accounts are refused with `memory_full`. 0 = they are refused now. -1 as for the disk.
+   * Days until new accounts are refused with `memory_full`. 0 if they are refused now. -1 if there
+   * is no growth, or it is not known yet.
    *
    * @generated from field: double memory_days = 5;
    */
   memoryDays: number;
 
   /**
-   * `limits.memoryBytes`, or else the limit of the server's cgroup or the memory of its machine.
+   * The server's memory limit: `limits.memoryBytes`, or else the limit of its cgroup or the memory
+   * of its machine.
    *
    * @generated from field: double memory_bytes = 6;
    */
   memoryBytes: number;
 
   /**
-   * The accounts in all of the server's replicas, and the number from which new ones are refused.
+   * The number of accounts in all of the server's replicas.
    *
    * @generated from field: double accounts = 7;
    */
   accounts: number;
 
   /**
+   * The number of accounts from which new ones are refused.
+   *
    * @generated from field: double accounts_max = 8;
    */
   accountsMax: number;
 
   /**
-   * The pages in use of all books and audit logs of the server.
+   * The size of the pages in use in all of the server's SQLite books and audit logs.
    *
    * @generated from field: double replica_bytes = 9;
    */
   replicaBytes: number;
 
   /**
-   * An empty server would need about this long to receive these replicas.
+   * The estimated time that an empty server would need to receive all of this server's replicas.
    *
    * @generated from field: double replica_seconds = 10;
    */
   replicaSeconds: number;
 
   /**
-   * True if that time rests on replicas that this server has received, and false if the rate is assumed.
+   * True if `replica_seconds` is based on the rate at which this server has received replicas, and
+   * false if the rate is assumed.
    *
    * @generated from field: bool is_replica_rate_measured = 11;
    */
@@ -612,28 +633,30 @@ export const ForecastSchema: GenMessage<Forecast> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 9);
 
 /**
- * Whether a far server could carry on after the loss of the leading city, and which clusters came before.
+ * Whether a server in a remote city could be promoted to a new cluster after the loss of the
+ * leading city, and which clusters preceded this one.
  *
  * @generated from message evenkeel.v1.Promotion
  */
 export type Promotion = Message<"evenkeel.v1.Promotion"> & {
   /**
-   * These servers hold all units, and stand in a city that leads none.
+   * The far servers: those that hold all units and are in a city that leads none.
    *
    * @generated from field: repeated uint32 far_server_ids = 1;
    */
   farServerIds: number[];
 
   /**
-   * Of the answering server: "promotable", "near" (it is no far server), "not_all_units", "catching_up" or
-   * "log_damaged".
+   * Whether the answering server could be promoted: "promotable", "near" (it is not a far server),
+   * "not_all_units", "catching_up" or "log_damaged".
    *
    * @generated from field: string state = 2;
    */
   state: string;
 
   /**
-   * Promoting the answering server now would lose about so many ms of acknowledged writes. -1 = not known.
+   * The approximate span of acknowledged writes that promoting the answering server now would lose.
+   * -1 if not known.
    *
    * @generated from field: sint64 loss_ms = 3;
    */
@@ -655,7 +678,8 @@ export const PromotionSchema: GenMessage<Promotion> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 10);
 
 /**
- * Timestamps are decimal strings here.
+ * A predecessor cluster, which a disaster promotion has replaced. Its timestamps are decimal
+ * strings.
  *
  * @generated from message evenkeel.v1.FormerCluster
  */
@@ -666,21 +690,23 @@ export type FormerCluster = Message<"evenkeel.v1.FormerCluster"> & {
   clusterId: string;
 
   /**
-   * Programs must send again what that cluster answered with this timestamp or a later one.
+   * The timestamp from which writes may be lost. Programs must send again what the predecessor
+   * cluster answered with this timestamp or a later one.
    *
    * @generated from field: string resend_from = 2;
    */
   resendFrom: string;
 
   /**
-   * Nothing that it acknowledged was lost.
+   * True if nothing that the predecessor cluster acknowledged was lost.
    *
    * @generated from field: bool is_lossless = 3;
    */
   isLossless: boolean;
 
   /**
-   * For each unit from 1 on, its successor has all its events up to this timestamp, and no later ones.
+   * For each unit from 1 on, the timestamp up to which the successor cluster has all of the
+   * predecessor's events. It has no later ones.
    *
    * @generated from field: repeated string kept_through = 4;
    */
@@ -695,20 +721,21 @@ export const FormerClusterSchema: GenMessage<FormerCluster> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 11);
 
 /**
- * What a new server must know of the others, besides their addresses.
+ * What a new server must know about the existing servers, besides their addresses.
  *
  * @generated from message evenkeel.v1.Roster
  */
 export type Roster = Message<"evenkeel.v1.Roster"> & {
   /**
-   * The certificate of each of `servers` must bear the name at its place in this list.
+   * The name that each server's certificate must bear, in the order of GetTopologyResponse's
+   * `servers`.
    *
    * @generated from field: repeated string cert_names = 1;
    */
   certNames: string[];
 
   /**
-   * These ids are never used again.
+   * The ids of removed servers, which are never used again.
    *
    * @generated from field: repeated uint32 removed_server_ids = 2;
    */
@@ -727,7 +754,7 @@ export const RosterSchema: GenMessage<Roster> = /*@__PURE__*/
  */
 export type ConsoleInfo = Message<"evenkeel.v1.ConsoleInfo"> & {
   /**
-   * Browsers reach the console at this host:port.
+   * The host:port at which browsers reach the console.
    *
    * @generated from field: string address = 1;
    */
@@ -746,35 +773,38 @@ export const ConsoleInfoSchema: GenMessage<ConsoleInfo> = /*@__PURE__*/
  */
 export type Usage = Message<"evenkeel.v1.Usage"> & {
   /**
-   * All threads of the server have taken this much processor time since it started.
+   * The processor time that all threads of the server have used since it started.
    *
    * @generated from field: uint64 cpu_us = 1;
    */
   cpuUs: bigint;
 
   /**
-   * The server has this many cores: its CPU request or quota, rounded up, or else the machine's.
+   * The server's number of cores: its CPU request or quota, rounded up, or else the machine's
+   * cores.
    *
    * @generated from field: uint32 cores = 2;
    */
   cores: number;
 
   /**
-   * The file system of the server's data folder has this size.
+   * The size of the file system that holds the server's data folder.
    *
    * @generated from field: uint64 disk_bytes = 3;
    */
   diskBytes: bigint;
 
   /**
-   * The accounts and transfers in all of the server's replicas. A transfer between two units counts in both.
+   * The number of accounts and transfers in all of the server's replicas. A transfer between two
+   * units counts in both.
    *
    * @generated from field: uint64 rows = 4;
    */
   rows: bigint;
 
   /**
-   * These books and their audit logs take this much of the disk, with their write-ahead files.
+   * The disk space that the SQLite books and audit logs of the server's replicas take, with their
+   * write-ahead files.
    *
    * @generated from field: uint64 kept_bytes = 5;
    */
@@ -795,14 +825,15 @@ export const UsageSchema: GenMessage<Usage> = /*@__PURE__*/
  */
 export type Placement = Message<"evenkeel.v1.Placement"> & {
   /**
-   * The first server is the preferred leader. A removed server stays listed until another replaces it.
+   * The ids of the unit's servers. The first is the preferred leader. A removed server stays listed
+   * until another replaces it.
    *
    * @generated from field: repeated uint32 servers = 1;
    */
   servers: number[];
 
   /**
-   * All replicas must be in these zones. Empty if any zone is allowed.
+   * The zones that all replicas must be in. Empty if any zone is allowed.
    *
    * @generated from field: repeated string zones = 2;
    */
@@ -842,14 +873,14 @@ export type AddZoneRequest = Message<"evenkeel.v1.AddZoneRequest"> & {
   zone: string;
 
   /**
-   * Zones of one city are near each other.
+   * The zone's city (region). Zones of one city are near each other.
    *
    * @generated from field: string city = 2;
    */
   city: string;
 
   /**
-   * 0 .. 100, as in Zone.
+   * The zone's share of the unit leaders, relative to the other zones, from 0 to 100. See Zone.
    *
    * @generated from field: uint32 leader_weight = 3;
    */
@@ -1014,7 +1045,7 @@ export type PlaceUnitRequest = Message<"evenkeel.v1.PlaceUnitRequest"> & {
   unitId: number;
 
   /**
-   * Empty lifts the limit.
+   * The zones that the unit's replicas must be in. Empty lifts the restriction.
    *
    * @generated from field: repeated string zones = 2;
    */
@@ -1050,7 +1081,7 @@ export const PlaceUnitResponseSchema: GenMessage<PlaceUnitResponse> = /*@__PURE_
  */
 export type BalanceUnitsRequest = Message<"evenkeel.v1.BalanceUnitsRequest"> & {
   /**
-   * Without this the plan is only shown.
+   * Carry out the plan. Otherwise it is only returned.
    *
    * @generated from field: bool apply = 1;
    */
@@ -1093,14 +1124,14 @@ export const BalanceUnitsResponseSchema: GenMessage<BalanceUnitsResponse> = /*@_
  */
 export type SetKeepersRequest = Message<"evenkeel.v1.SetKeepersRequest"> & {
   /**
-   * One server, or two in different zones.
+   * The servers that are to hold a full replica: one, or two in different zones.
    *
    * @generated from field: repeated uint32 server_ids = 1;
    */
   serverIds: number[];
 
   /**
-   * Set this instead of `server_ids` to have no keepers. An empty request is refused.
+   * Set this instead of `server_ids` to have no full replicas. An empty request is refused.
    *
    * @generated from field: bool none = 2;
    */
@@ -1137,8 +1168,9 @@ export type SurviveRequest = Message<"evenkeel.v1.SurviveRequest"> & {
   survives: Survives;
 
   /**
-   * A bucket that decides which of two cities may go on alone, as s3://BUCKET/PREFIX. Only with SURVIVES_CITY.
-   * Each server takes the endpoint and the credentials from its environment. Empty: any arbiter is dropped.
+   * The arbiter: a bucket that decides which of two cities may go on alone, as s3://BUCKET/PREFIX.
+   * Only with SURVIVES_CITY. Each server takes the endpoint and the credentials from its
+   * environment. Empty removes any arbiter.
    *
    * @generated from field: string arbiter = 2;
    */
@@ -1177,7 +1209,7 @@ export type RelayEventsRequest = Message<"evenkeel.v1.RelayEventsRequest"> & {
   request: Uint8Array;
 
   /**
-   * Only the events of these ledgers are sent.
+   * The ledgers whose events are sent.
    *
    * @generated from field: repeated uint32 ledgers = 2;
    */
@@ -1220,7 +1252,7 @@ export type ProbeArbiterRequest = Message<"evenkeel.v1.ProbeArbiterRequest"> & {
   url: string;
 
   /**
-   * A UUID, which is the same for all servers in one check.
+   * A UUID that identifies one test of the bucket. All servers get the same one.
    *
    * @generated from field: string probe_id = 2;
    */
@@ -1239,7 +1271,8 @@ export const ProbeArbiterRequestSchema: GenMessage<ProbeArbiterRequest> = /*@__P
  */
 export type ProbeArbiterResponse = Message<"evenkeel.v1.ProbeArbiterResponse"> & {
   /**
-   * For each name of the check, how many of this server's creates have succeeded.
+   * For each object name that the servers race to create, the number of this server's creates that
+   * succeeded.
    *
    * @generated from field: repeated uint32 wins = 1;
    */
@@ -1261,7 +1294,8 @@ export const ProbeArbiterResponseSchema: GenMessage<ProbeArbiterResponse> = /*@_
   messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
- * The arbiter, and what the answering server has last read from it.
+ * The arbiter (a bucket that breaks the tie between two cities), and what the answering server has
+ * last read from it.
  *
  * @generated from message evenkeel.v1.ArbiterStatus
  */
@@ -1279,40 +1313,43 @@ export type ArbiterStatus = Message<"evenkeel.v1.ArbiterStatus"> & {
   city: string;
 
   /**
-   * The arbiter is being dropped, or replaced by another.
+   * True while the arbiter is being removed, or replaced by another.
    *
    * @generated from field: bool is_changing = 3;
    */
   isChanging: boolean;
 
   /**
-   * What the newest record says: "both", "alone" or "promoted". Empty if none was read.
+   * What the newest record in the bucket says: "both", "alone" or "promoted". Empty if none was
+   * read.
    *
    * @generated from field: string state = 4;
    */
   state: string;
 
   /**
-   * The number of that record, and the far server that it names.
+   * The number of the newest record in the bucket.
    *
    * @generated from field: uint32 record = 5;
    */
   record: number;
 
   /**
+   * The server in the second city that the newest record names.
+   *
    * @generated from field: uint32 far_server_id = 6;
    */
   farServerId: number;
 
   /**
-   * Why the last request to the bucket failed. Empty if it did not.
+   * Why the last request to the bucket failed. Empty if it succeeded.
    *
    * @generated from field: string problem = 7;
    */
   problem: string;
 
   /**
-   * How long the answering server has heard no other server.
+   * The time since the answering server last heard from any other server.
    *
    * @generated from field: uint64 alone_ms = 8;
    */
@@ -1360,7 +1397,7 @@ export type UnitMove = Message<"evenkeel.v1.UnitMove"> & {
   unitId: number;
 
   /**
-   * Empty: the unit is on all servers.
+   * The servers that hold the unit before the move. Empty if the unit is on all servers.
    *
    * @generated from field: repeated uint32 from_server_ids = 2;
    */
@@ -1398,8 +1435,9 @@ export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
   troubles: string[];
 
   /**
-   * The ledgers of institutions in which any writer can book on the bank's accounts, because they are not
-   * reserved or rights are not in force. A server without a replica of the control records names none.
+   * The ledgers of institutions in which any writer can book on the bank's accounts, because the
+   * ledger is not reserved or rights are not enforced. A server without a replica of the
+   * institutions' control records lists none.
    *
    * @generated from field: repeated uint32 unprotected_ledgers = 3;
    */
@@ -1439,14 +1477,15 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
   expiresAtMs: bigint;
 
   /**
-   * Why the server can't use its certificate files as they are now. Empty: it uses them.
+   * Why the server can't use its certificate files as they are now. Empty if it uses them.
    *
    * @generated from field: string files_problem = 4;
    */
   filesProblem: string;
 
   /**
-   * The times of the certificate, and then of each CA on its path. Empty up to release 0.2.0.
+   * The validity period of the certificate, and then of each CA on its path. Empty up to release
+   * 0.2.0.
    *
    * @generated from field: repeated evenkeel.v1.Validity chain = 5;
    */
@@ -1461,7 +1500,7 @@ export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
- * A certificate is valid between these times, in milliseconds since 1970.
+ * The period in which a certificate is valid, in milliseconds since 1970.
  *
  * @generated from message evenkeel.v1.Validity
  */
@@ -1579,15 +1618,17 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
   lastIndex: bigint;
 
   /**
-   * An upper bound of the log before the damage. The replica votes only for a server whose log reaches it. 0
-   * if the bound is unknown, in which case it votes for none.
+   * An upper bound of the log's last index before the corruption. The replica votes only for a
+   * server whose log reaches it. 0 if the bound is unknown, in which case the replica votes for
+   * nobody.
    *
    * @generated from field: uint64 held_index = 3;
    */
   heldIndex: bigint;
 
   /**
-   * The replica has recovered at the latest when it reaches this index. 0 until a leader has set it.
+   * The log index at which the replica's recovery is complete at the latest. 0 until a leader has
+   * set it.
    *
    * @generated from field: uint64 goal_index = 4;
    */
@@ -1628,14 +1669,14 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
   leaderWeight: number;
 
   /**
-   * No unit is led here until the zone is restored.
+   * True if DrainZone has moved the leaders out of the zone. It leads no unit until RestoreZone.
    *
    * @generated from field: bool drained = 3;
    */
   drained: boolean;
 
   /**
-   * Zones of one city are near each other.
+   * The zone's city (region). Zones of one city are near each other.
    *
    * @generated from field: string city = 4;
    */
@@ -1664,14 +1705,14 @@ export type Server = Message<"evenkeel.v1.Server"> & {
   zone: string;
 
   /**
-   * Users reach the server's gRPC services at this host:port.
+   * The host:port at which users reach the server's gRPC services.
    *
    * @generated from field: string address = 3;
    */
   address: string;
 
   /**
-   * The other servers reach it at this host:port.
+   * The host:port at which the other servers reach it.
    *
    * @generated from field: string peer_address = 4;
    */
@@ -1692,14 +1733,14 @@ export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
  */
 export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
   /**
-   * Accounts and transfers name the ledger by this number.
+   * The number by which accounts and transfers refer to the ledger.
    *
    * @generated from field: uint32 number = 1;
    */
   number: number;
 
   /**
-   * The ledger's name: an ISO 4217 code, or the operator's own.
+   * The ledger's name: an ISO 4217 code, or a name that the operator chose.
    *
    * @generated from field: string currency = 2;
    */
@@ -1739,15 +1780,15 @@ export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
  */
 export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
   /**
-   * 1 .. 2^32-1. By custom the number that ISO 4217 gives the currency.
+   * The ledger's number, from 1 to 2^32-1. By convention it is the currency's ISO 4217 number.
    *
    * @generated from field: uint32 number = 1;
    */
   number: number;
 
   /**
-   * ISO 4217 code, or a name of your own: 1 .. 32 printable characters. No other ledger may have it,
-   * in upper or lower case.
+   * The ledger's name: an ISO 4217 code, or a name of your own with 1 to 32 printable characters.
+   * No other ledger may have it, in upper or lower case.
    *
    * @generated from field: string currency = 2;
    */
@@ -1787,7 +1828,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
   ledger?: LedgerInfo | undefined;
 
   /**
-   * The ledger was there already, as asked for.
+   * True if the ledger already existed with this definition.
    *
    * @generated from field: bool existed = 2;
    */
@@ -1836,14 +1877,14 @@ export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__P
  */
 export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
   /**
-   * The server needs all fields, and an id that has never been used.
+   * The new server, with all fields set and an id that has never been used.
    *
    * @generated from field: evenkeel.v1.Server server = 1;
    */
   server?: Server | undefined;
 
   /**
-   * The name that the server's certificate must bear. Empty: the host of its peer_address.
+   * The name that the server's certificate must bear. Empty means the host of its `peer_address`.
    *
    * @generated from field: string cert_name = 2;
    */
@@ -1875,7 +1916,8 @@ export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE_
  */
 export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> & {
   /**
-   * These servers go together in one change. They must be fewer than a majority of all.
+   * The servers to remove in one membership change. They must be fewer than a majority of all
+   * servers.
    *
    * @generated from field: repeated uint32 server_ids = 1;
    */
@@ -1974,8 +2016,8 @@ export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__P
  */
 export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsRequest"> & {
   /**
-   * The unit that the transfers started at. It is that of the debit account, but of the credit account where that side is
-   * balanced.
+   * The unit in which the transfers started. That is the debit account's unit, or the credit
+   * account's unit if the transfer balances the credit side.
    *
    * @generated from field: uint32 unit_id = 1;
    */
@@ -2013,7 +2055,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
   crossings: OpenCrossing[];
 
   /**
-   * There are more crossings than these.
+   * True if there are more open crossings than the response lists.
    *
    * @generated from field: bool more = 2;
    */
@@ -2059,14 +2101,14 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
   ledger: number;
 
   /**
-   * The transfer started at this unit.
+   * The originating (home) unit, in which the transfer started.
    *
    * @generated from field: uint32 home_unit_id = 6;
    */
   homeUnitId: number;
 
   /**
-   * The transfer waits for this unit.
+   * The deciding (far) unit, which the transfer waits for.
    *
    * @generated from field: uint32 far_unit_id = 7;
    */
@@ -2078,14 +2120,15 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
   step: CrossingStep;
 
   /**
-   * The time since the crossing began, by the clock of the home unit's leader.
+   * The time since the transfer began, by the clock of the originating unit's leader.
    *
    * @generated from field: fixed64 age_ns = 9;
    */
   ageNs: bigint;
 
   /**
-   * The amount and both account ids are left out, because the caller is neither an auditor nor a reader of one of the accounts.
+   * True if the amount and both account ids are left out, because the caller is neither an auditor
+   * nor a reader of one of the accounts.
    *
    * @generated from field: bool hidden = 10;
    */
@@ -2104,7 +2147,8 @@ export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
  */
 export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest"> & {
   /**
-   * The epoch of an earlier trial balance. Each unit keeps its newest 16 epochs. 0: as of now.
+   * The epoch (number of the consistent cut) of an earlier trial balance. Each unit keeps its
+   * newest 16 epochs. 0 means as of now.
    *
    * @generated from field: uint32 epoch = 1;
    */
@@ -2169,7 +2213,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
   nextPageToken: Uint8Array;
 
   /**
-   * Each unit has its cut here, in the order of the units, on every page.
+   * Each unit's position in the consistent cut, in the order of the units. Repeated on every page.
    *
    * @generated from field: repeated evenkeel.v1.UnitCut cuts = 5;
    */
@@ -2193,7 +2237,8 @@ export type UnitCut = Message<"evenkeel.v1.UnitCut"> & {
   unit: number;
 
   /**
-   * The last nanosecond of the cut: the unit's balances at this time are those that the trial balance has counted.
+   * The last nanosecond that the consistent cut includes: the trial balance has counted the unit's
+   * balances as of this time.
    *
    * @generated from field: fixed64 timestamp = 2;
    */
@@ -2208,7 +2253,8 @@ export const UnitCutSchema: GenMessage<UnitCut> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 66);
 
 /**
- * Debits equal credits over all of `codes`, and over all of `settled`, posted and pending alike.
+ * The trial balance of one ledger. Debits equal credits over all of `codes`, and over all of
+ * `settled`, for both posted and pending sums.
  *
  * @generated from message evenkeel.v1.LedgerBalance
  */
@@ -2219,7 +2265,8 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
   ledger: number;
 
   /**
-   * The sums as the units had booked them at their cuts, with their clearing accounts. Codes ascend.
+   * The sums by account code as the units had booked them at the consistent cut, including their
+   * clearing accounts. Sorted by code.
    *
    * @generated from field: repeated evenkeel.v1.CodeBalance codes = 2;
    */
@@ -2231,8 +2278,9 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
   pairs: ClearingPair[];
 
   /**
-   * The sums after whole transfers and chains, without clearing accounts: a transfer or chain counts on all its accounts or on
-   * none. There is one for each of `codes` but code 0, on the same page. Servers up to 0.2.0 give none.
+   * The sums by account code after whole transfers and chains, without clearing accounts: a
+   * transfer or chain counts on all its accounts or on none. There is one for each of `codes`
+   * except code 0, on the same page. Servers up to 0.2.0 return none.
    *
    * @generated from field: repeated evenkeel.v1.CodeBalance settled = 4;
    */
@@ -2254,14 +2302,14 @@ export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
  */
 export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
   /**
-   * All these accounts have this code. 0: they are the clearing accounts of the units.
+   * The code of the accounts that are summed. 0 stands for the units' clearing accounts.
    *
    * @generated from field: uint32 code = 1;
    */
   code: number;
 
   /**
-   * The number of accounts. A spread account counts once for each unit.
+   * The number of accounts. A spread (sharded) account counts once for each unit.
    *
    * @generated from field: uint64 accounts = 2;
    */
@@ -2313,7 +2361,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
   toUnitId: number;
 
   /**
-   * This many crossings are open between the two units. ListOpenCrossings names them.
+   * The number of unfinished transfers between the two units. ListOpenCrossings lists them.
    *
    * @generated from field: uint64 crossings = 3;
    */
@@ -2348,8 +2396,8 @@ export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 69);
 
 /**
- * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
- * execution digest at the same applied index hold the same books.
+ * A shard of the accounts, and the answering server's replica of it, if it has one. Replicas that
+ * show the same execution digest at the same applied index hold the same state.
  *
  * @generated from message evenkeel.v1.Unit
  */
@@ -2370,7 +2418,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
   slots: SlotRange[];
 
   /**
-   * The unit's leader, as far as the answering server knows. 0 = it knows none.
+   * The unit's leader, as far as the answering server knows. 0 if it knows none.
    *
    * @generated from field: uint32 leader_server_id = 4;
    */
@@ -2396,7 +2444,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
   appliedIndex: bigint;
 
   /**
-   * The highest log index that the books file holds.
+   * The highest log index that is written back to the unit's SQLite books.
    *
    * @generated from field: uint64 books_index = 8;
    */
@@ -2445,37 +2493,37 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
   ruleVersion: number;
 
   /**
-   * The log index at which this replica's books were first found to differ from the leader's. 0 if they never
-   * did.
+   * The log index at which this replica's state was first found to differ from the leader's. 0 if
+   * it never did.
    *
    * @generated from field: uint64 differs_index = 15;
    */
   differsIndex: bigint;
 
   /**
-   * The transfers, including refused ones, that the answering server has applied as the unit's leader since
-   * it started.
+   * The number of transfers, including refused ones, that the answering server has applied as the
+   * unit's leader since it started.
    *
    * @generated from field: uint64 transfers_led = 16;
    */
   transfersLed: bigint;
 
   /**
-   * The answering server's requests that wait for the unit's leader.
+   * The number of the answering server's requests that wait for the unit's leader.
    *
    * @generated from field: uint32 unanswered_requests = 17;
    */
   unansweredRequests: number;
 
   /**
-   * The open transfers from this unit to another. ListOpenCrossings lists them.
+   * The number of unfinished transfers from this unit to another. ListOpenCrossings lists them.
    *
    * @generated from field: uint64 open_crossings = 18;
    */
   openCrossings: bigint;
 
   /**
-   * The age of the oldest of them.
+   * The age of the oldest unfinished transfer from this unit to another.
    *
    * @generated from field: uint64 oldest_crossing_age_ms = 19;
    */
@@ -2506,22 +2554,23 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
   standbys: number[];
 
   /**
-   * Absent: the unit is on all servers.
+   * The servers that hold the unit. Absent if the unit is on all servers.
    *
    * @generated from field: evenkeel.v1.Placement placement = 23;
    */
   placement?: Placement | undefined;
 
   /**
-   * What this replica's commits survive. Unspecified without a replica, or from a release that knows only
-   * zones.
+   * The failure that this replica's commits survive. Unspecified without a replica, or from a
+   * release that knows only zones.
    *
    * @generated from field: evenkeel.v1.Survives survives = 24;
    */
   survives: Survives;
 
   /**
-   * The answering server's books of the unit take this much of its disk, without their free pages.
+   * The disk space that the unit's SQLite books take on the answering server, without their free
+   * pages.
    *
    * @generated from field: uint64 books_bytes = 25;
    */
@@ -2536,7 +2585,8 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
   hasCopy: boolean;
 
   /**
-   * What the answering server has found corrupt in its books of the unit, until it has fetched them again.
+   * What the answering server has found corrupt in the unit's SQLite books. Empty again once it has
+   * fetched a snapshot of them.
    *
    * @generated from field: string corruption = 27;
    */
@@ -2562,21 +2612,21 @@ export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
  */
 export type SnapshotProgress = Message<"evenkeel.v1.SnapshotProgress"> & {
   /**
-   * The server that sends it now. 0 before one was asked.
+   * The server that currently sends the snapshot. 0 before one was asked.
    *
    * @generated from field: uint32 from_server_id = 1;
    */
   fromServerId: number;
 
   /**
-   * The average since the first part began.
+   * The average rate since the first part of the snapshot began.
    *
    * @generated from field: uint64 bytes_per_second = 2;
    */
   bytesPerSecond: bigint;
 
   /**
-   * An estimate. 0 = there is none, as at first.
+   * The estimated time until the snapshot is complete. 0 if there is no estimate, as at first.
    *
    * @generated from field: uint64 seconds_left = 3;
    */
@@ -2591,7 +2641,7 @@ export const SnapshotProgressSchema: GenMessage<SnapshotProgress> = /*@__PURE__*
   messageDesc(file_evenkeel_v1_cluster, 71);
 
 /**
- * Both ends are included.
+ * An inclusive range of hash slots, which map accounts to units.
  *
  * @generated from message evenkeel.v1.SlotRange
  */
@@ -2663,15 +2713,16 @@ export const CrossingStep = {
   UNSPECIFIED: 0,
 
   /**
-   * The home unit has reserved the amount and waits for the far unit's decision. Or a pending transfer has
-   * been resolved in the home unit, and not yet in the far unit.
+   * The originating (home) unit has reserved the amount and waits for the deciding (far) unit. Or a
+   * pending transfer has been resolved in the home unit, and not yet in the far unit.
    *
    * @generated from enum value: CROSSING_STEP_RESERVED = 1;
    */
   RESERVED: 1,
 
   /**
-   * The far unit has decided, and the home unit is to post or release the amount.
+   * The deciding (far) unit has decided, and the originating (home) unit has yet to post or release
+   * the amount.
    *
    * @generated from enum value: CROSSING_STEP_DECIDED = 2;
    */
@@ -2766,11 +2817,11 @@ export const Cluster: GenService<{
     output: typeof GetTopologyResponseSchema;
   },
   /**
-   * Adds a ledger, which can never be removed, and changes only by getting a `currency_code`.
-   * Once the call has returned, every server accepts accounts and transfers in it. The call is safe to retry:
-   * the same definition again answers `existed`.
-   * Fails with ALREADY_EXISTS if another ledger has the number (`ledger_differs`) or the name
-   * (`ledger_name_taken`), and with FAILED_PRECONDITION (`too_many_ledgers`).
+   * Adds a ledger. A ledger can never be removed, and changes only by getting a `currency_code`.
+   * Once the call has returned, every server accepts accounts and transfers in it. The call is
+   * idempotent: repeating the same definition answers `existed`. Fails with ALREADY_EXISTS if
+   * another ledger has the number (`ledger_differs`) or the name (`ledger_name_taken`), and with
+   * FAILED_PRECONDITION (`too_many_ledgers`).
    *
    * @generated from rpc evenkeel.v1.Cluster.CreateLedger
    */
@@ -2830,7 +2881,8 @@ export const Cluster: GenService<{
     output: typeof DrainZoneResponseSchema;
   },
   /**
-   * Lets a drained zone lead again. Leaders return one at a time, once it has stayed caught up for a while.
+   * Lets a drained zone lead units again. Leaders return one at a time, once the zone has stayed
+   * caught up for a while.
    *
    * @generated from rpc evenkeel.v1.Cluster.RestoreZone
    */
@@ -2912,9 +2964,9 @@ export const Cluster: GenService<{
     output: typeof BalanceUnitsResponseSchema;
   },
   /**
-   * Chooses up to two servers that hold a full replica of all units, and so can be promoted. Fails
-   * with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`,
-   * `zone_not_allowed`, `server_silent` or `no_room`.
+   * Chooses up to two servers that hold a full replica of all units, and so can be promoted after a
+   * disaster. Fails with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION:
+   * `zone_loss_at_risk`, `quorum_at_risk`, `zone_not_allowed`, `server_silent` or `no_room`.
    *
    * @generated from rpc evenkeel.v1.Cluster.SetKeepers
    */
@@ -2935,7 +2987,9 @@ export const Cluster: GenService<{
     output: typeof SurviveResponseSchema;
   },
   /**
-   * Servers call this of each other before an arbiter is set. It creates a few small objects in the bucket.
+   * Tests whether this server can use a bucket as the arbiter (the tie-breaker between two cities).
+   * Servers call it on each other before an arbiter is set. It creates a few small objects in the
+   * bucket.
    *
    * @generated from rpc evenkeel.v1.Cluster.ProbeArbiter
    */
@@ -2945,7 +2999,8 @@ export const Cluster: GenService<{
     output: typeof ProbeArbiterResponseSchema;
   },
   /**
-   * Gives the first message of Ledger/WatchEvents to a server that closes a business day and lacks the unit.
+   * Returns the first message of Ledger/WatchEvents, for a server that closes a business day and
+   * has no replica of the unit.
    *
    * @generated from rpc evenkeel.v1.Cluster.RelayEvents
    */
@@ -2955,8 +3010,9 @@ export const Cluster: GenService<{
     output: typeof RelayEventsResponseSchema;
   },
   /**
-   * Returns the transfers between units that have started in one unit and are not complete, oldest first.
-   * Linearizable. A crossing normally lasts a few round trips, so an old one is waiting for its other unit.
+   * Returns the cross-unit transfers (crossings) that have started in the given unit and are not
+   * complete, oldest first. Linearizable. A crossing normally lasts a few round trips, so an old
+   * one is waiting for its other unit.
    *
    * @generated from rpc evenkeel.v1.Cluster.ListOpenCrossings
    */
@@ -2981,11 +3037,11 @@ export const Cluster: GenService<{
     output: typeof GetTrialBalanceResponseSchema;
   },
   /**
-   * Sets the horizon, after which all servers delete the rows up to it. A backup job must have
-   * confirmed them; `evenkeel archive` also verifies the backup's files. The call returns once the
-   * change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
-   * `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
-   * `release_too_old` or `server_silent`.
+   * Sets the archive horizon, after which all servers delete the rows up to it. A backup job must
+   * have confirmed that it has stored those rows; `evenkeel archive` also verifies the backup's
+   * files. The call returns once the change is decided, and is safe to retry. Fails with
+   * FAILED_PRECONDITION: `horizon_goes_back`, `horizon_too_near`, `horizon_beyond_backup`,
+   * `base_differs`, `day_open`, `feed_behind`, `audit_off`, `release_too_old` or `server_silent`.
    *
    * @generated from rpc evenkeel.v1.Cluster.Archive
    */
@@ -2995,9 +3051,10 @@ export const Cluster: GenService<{
     output: typeof ArchiveResponseSchema;
   },
   /**
-   * Tells how far a reader of WatchEvents has stored its events, so that no horizon passes it. The cluster
-   * remembers this to within a day, for up to 32 feeds of each caller. Fails with FAILED_PRECONDITION
-   * (`too_many_feeds`), and with PERMISSION_DENIED for another caller's feed.
+   * Reports how far a reader of WatchEvents (a feed) has stored its events, so that the archive
+   * horizon does not pass it. The cluster remembers this to within a day, for up to 32 feeds of
+   * each caller. Fails with FAILED_PRECONDITION (`too_many_feeds`), and with PERMISSION_DENIED for
+   * another caller's feed.
    *
    * @generated from rpc evenkeel.v1.Cluster.ReportFeed
    */

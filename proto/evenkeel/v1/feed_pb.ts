@@ -24,14 +24,14 @@ export const file_evenkeel_v1_feed: GenFile = /*@__PURE__*/
  */
 export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   /**
-   * Unit, sequence and side together identify a message.
+   * The unit that booked the event. `unit`, `sequence` and `side` together identify a message.
    *
    * @generated from field: uint32 unit = 1;
    */
   unit: number;
 
   /**
-   * Rises with each event of the unit, with gaps.
+   * The event's sequence number, which rises with each event of the unit, with gaps.
    *
    * @generated from field: fixed64 sequence = 2;
    */
@@ -60,7 +60,8 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   side: string;
 
   /**
-   * The account that was created, or the transfer. An expiry has its pending transfer here.
+   * The id of the account that was created, or of the transfer. For an expiry, the id of the
+   * pending transfer.
    *
    * @generated from field: string id = 6;
    */
@@ -109,19 +110,22 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   creditAccountId: string;
 
   /**
-   * Only the key's account has its code here.
+   * The debit account's code. Set only if the message's key is the debit account.
    *
    * @generated from field: uint32 debit_account_code = 15;
    */
   debitAccountCode: number;
 
   /**
+   * The credit account's code. Set only if the message's key is the credit account.
+   *
    * @generated from field: uint32 credit_account_code = 16;
    */
   creditAccountCode: number;
 
   /**
-   * The messages of both sides carry the amount, so a sum over this field counts it twice.
+   * The transfer's amount. The messages of both sides carry it, so a sum over this field counts it
+   * twice.
    *
    * @generated from field: string amount = 17;
    */
@@ -145,31 +149,36 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   expiresTimestamp: bigint;
 
   /**
-   * What was added to the posted debits, or to the posted credits, of the key's account.
+   * The amount added to the posted debits of the key's account.
    *
    * @generated from field: string debited = 21;
    */
   debited: string;
 
   /**
+   * The amount added to the posted credits of the key's account.
+   *
    * @generated from field: string credited = 22;
    */
   credited: string;
 
   /**
-   * The pending balance on the account's side rose by `reserved`, and fell by `released`.
+   * The amount added to the pending balance on the account's side.
    *
    * @generated from field: string reserved = 23;
    */
   reserved: string;
 
   /**
+   * The amount taken from the pending balance on the account's side.
+   *
    * @generated from field: string released = 24;
    */
   released: string;
 
   /**
-   * The balances of the key's account after the event. Those of the other side are empty.
+   * The first of the eight balance fields. The four on the side of the key's account hold its
+   * balances after the event, and the four of the other side are empty.
    *
    * @generated from field: string debit_account_debits_pending = 25;
    */
@@ -211,15 +220,15 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   creditAccountCreditsPosted: string;
 
   /**
-   * Only a feed with `--notes` sets the following, for a transfer with a note of its own and for an erasure.
-   * The transfer's own timestamp, which identifies the note together with `id`.
+   * The transfer's own timestamp, which identifies its note together with `id`. Only a feed with
+   * `--notes` sets the `note_` fields, for a transfer with a note of its own and for an erasure.
    *
    * @generated from field: fixed64 note_timestamp = 33;
    */
   noteTimestamp: bigint;
 
   /**
-   * The texts are gone from the ledger. Delete your copies of them.
+   * True if the note's texts were erased from the ledger. Delete your copies of them.
    *
    * @generated from field: bool note_erased = 34;
    */
@@ -246,7 +255,7 @@ export type FeedRow = Message<"evenkeel.v1.FeedRow"> & {
   notePartyAccount: string;
 
   /**
-   * The pairs as the text of a JSON object.
+   * The note's key-value pairs, as the text of a JSON object.
    *
    * @generated from field: string note_metadata = 39;
    */

@@ -19,10 +19,11 @@ export const file_evenkeel_v1_ledger: GenFile = /*@__PURE__*/
  */
 export type Account = Message<"evenkeel.v1.Account"> & {
   /**
-   * Chosen by the caller, and not 0. The high 64 bits, unless they are 0, are the party, usually a customer.
-   * A party's accounts are in one unit, where transfers between them are cheapest. Choose parties at random,
-   * because ids that start with the time put all new accounts into the same unit. The party 2^64-1 is
-   * reserved for the ledger, and 2^64-2 for spread accounts.
+   * The account's id, chosen by the caller, and not 0. The high 64 bits, unless they are 0, are the
+   * party, usually a customer. A party's accounts are in one unit, where transfers between them are
+   * cheapest. Choose parties at random, because ids that start with the time put all new accounts
+   * into the same unit. The party 2^64-1 is reserved for the ledger, and 2^64-2 for spread
+   * accounts.
    *
    * @generated from field: bytes id = 1;
    */
@@ -130,33 +131,34 @@ export const AccountSchema: GenMessage<Account> = /*@__PURE__*/
  */
 export type Transfer = Message<"evenkeel.v1.Transfer"> & {
   /**
-   * Chosen by the caller, and neither 0 nor 2^128-1. Duplicates are detected fastest if ids ascend: use 48
-   * bits of milliseconds followed by 80 random bits.
+   * The transfer's id, chosen by the caller, and neither 0 nor 2^128-1. Duplicates are detected
+   * fastest if ids ascend: use 48 bits of milliseconds followed by 80 random bits.
    *
    * @generated from field: bytes id = 1;
    */
   id: Uint8Array;
 
   /**
-   * The account to debit. In a post or void, empty means that of the pending transfer.
+   * The account to debit. In a post or void, empty means the pending transfer's debit account.
    *
    * @generated from field: bytes debit_account_id = 2;
    */
   debitAccountId: Uint8Array;
 
   /**
-   * The account to credit. In a post or void, empty means that of the pending transfer.
+   * The account to credit. In a post or void, empty means the pending transfer's credit account.
    *
    * @generated from field: bytes credit_account_id = 3;
    */
   creditAccountId: Uint8Array;
 
   /**
-   * In the smallest unit of the ledger's currency, and possibly 0. For a balancing transfer it is the
-   * maximum, and reads show what was booked. For a void it is empty, 0 or the reserved amount. For a post it
-   * is how much to post, with 2^128-1 for all. A post without an amount is INVALID_ARGUMENT, so that a
-   * forgotten field cannot release a hold. To post 0, send at least one zero byte: the field is not
-   * `optional`, which older code generators lack, so an empty value is not sent.
+   * The amount, in the smallest unit of the ledger's currency. It may be 0. For a balancing
+   * transfer it is the maximum, and reads show what was booked. For a void it is empty, 0 or the
+   * reserved amount. For a post it is how much to post, with 2^128-1 for all. A post without an
+   * amount is INVALID_ARGUMENT, so that a forgotten field cannot release a hold. To post 0, send at
+   * least one zero byte: the field is not `optional`, which older code generators lack, so an empty
+   * value is not sent.
    *
    * @generated from field: bytes amount = 4;
    */
@@ -199,15 +201,15 @@ export type Transfer = Message<"evenkeel.v1.Transfer"> & {
   timeout: number;
 
   /**
-   * The ledger of both accounts. In a post or void, 0 means that of the pending transfer.
+   * The ledger of both accounts. In a post or void, 0 means the pending transfer's ledger.
    *
    * @generated from field: uint32 ledger = 10;
    */
   ledger: number;
 
   /**
-   * The kind of transfer, from 1 to 65535, as the caller defines it. In a post or void, 0 means that of the
-   * pending transfer, here and in the user data.
+   * The kind of transfer, from 1 to 65535, as the caller defines it. In a post or void, 0 means the
+   * pending transfer's value, here and in the user data.
    *
    * @generated from field: uint32 code = 11;
    */
@@ -242,8 +244,8 @@ export type Transfer = Message<"evenkeel.v1.Transfer"> & {
   expiresTimestamp: bigint;
 
   /**
-   * What the transfer was for. Responses have it only if the request says `notes`. A post or void without a
-   * note of its own then shows that of its pending transfer.
+   * The remittance information: what the transfer was for. Responses have it only if the request
+   * sets `notes`. A post or void without a note of its own then shows its pending transfer's note.
    *
    * @generated from field: evenkeel.v1.Note note = 16;
    */
@@ -258,24 +260,25 @@ export const TransferSchema: GenMessage<Transfer> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_ledger, 1);
 
 /**
- * A note is booked atomically with its transfer and never changes, but EraseNotes can erase it. Its texts,
- * keys and values have at most 1,024 bytes of UTF-8 together, and no control characters, line separators,
- * overrides of the direction of writing, U+FFFE or U+FFFF. Characters are counted as Unicode code points. An
- * empty note is the same as none.
+ * A transfer's remittance information. A note is booked atomically with its transfer and never
+ * changes, but EraseNotes can erase it. Its texts, keys and values have at most 1,024 bytes of
+ * UTF-8 together, and no control characters, line separators, overrides of the direction of
+ * writing, U+FFFE or U+FFFF. Characters are counted as Unicode code points. An empty note is the
+ * same as none.
  *
  * @generated from message evenkeel.v1.Note
  */
 export type Note = Message<"evenkeel.v1.Note"> & {
   /**
-   * At most 35 characters, such as the number of an invoice. QueryTransfers can search for it. It need not be
-   * unique.
+   * A reference of at most 35 characters, such as the number of an invoice. QueryTransfers can
+   * search for it. It need not be unique.
    *
    * @generated from field: string reference = 1;
    */
   reference: string;
 
   /**
-   * At most 140 characters.
+   * Free text of at most 140 characters.
    *
    * @generated from field: string text = 2;
    */
@@ -297,29 +300,29 @@ export type Note = Message<"evenkeel.v1.Note"> & {
   partyAccount: string;
 
   /**
-   * At most 8 pairs. A key is not empty.
+   * At most 8 key-value pairs. A key must not be empty.
    *
    * @generated from field: map<string, string> metadata = 5;
    */
   metadata: { [key: string]: string };
 
   /**
-   * A date such as 2026-01-31. It is a label, which affects no balance.
+   * The value date, such as 2026-01-31. It is only a label, and affects no balance.
    *
    * @generated from field: string value_day = 6;
    */
   valueDay: string;
 
   /**
-   * The note was erased, and only `value_day` is left. Only set in responses.
+   * True if the note was erased, so that only `value_day` is left. Only set in responses.
    *
    * @generated from field: bool erased = 7;
    */
   erased: boolean;
 
   /**
-   * The note is behind the horizon, and only the backup has it. A post or void without a note has this also
-   * if its pending transfer is archived. Only set in responses.
+   * True if the note is older than the archive horizon, so that only the backup has it. Also true
+   * for a post or void without a note whose pending transfer is archived. Only set in responses.
    *
    * @generated from field: bool archived = 8;
    */
@@ -388,7 +391,8 @@ export type CreateAccountResult = Message<"evenkeel.v1.CreateAccountResult"> & {
   timestamp: bigint;
 
   /**
-   * The status is `linked_event_failed` only because the chain was created before, with this account.
+   * True if the status is `linked_event_failed` only because the chain, with this account, was
+   * created before.
    *
    * @generated from field: bool chain_exists = 5;
    */
@@ -422,17 +426,19 @@ export type CreateTransfersRequest = Message<"evenkeel.v1.CreateTransfersRequest
   balances: boolean;
 
   /**
-   * SubmitTransfers only: the answer may overtake others, and names its request in `message`.
+   * SubmitTransfers only: the response may overtake others, and identifies its request in
+   * `message`.
    *
    * @generated from field: bool any_order = 3;
    */
   anyOrder: boolean;
 
   /**
-   * SubmitTransfers only: the message is a batch of independent transfers. Each counts as a message of its
-   * own with `any_order`, so it has its own number, fails alone, and waits only for its own units. This costs
-   * far less than separate messages. Servers that take it have `evenkeel-bundles` among the stream's response
-   * headers. A caller with a rate limit does not get that header, because single messages meet a limit more evenly.
+   * SubmitTransfers only: the message is a batch of independent transfers. Each counts as a message
+   * of its own with `any_order`, so it has its own number, fails alone, and waits only for its own
+   * units. This costs far less than separate messages. Servers that accept it have
+   * `evenkeel-bundles` among the stream's response headers. A caller with a rate limit does not get
+   * that header, because single messages meet a limit more evenly.
    *
    * @generated from field: bool bundle = 4;
    */
@@ -514,16 +520,18 @@ export type CreateTransferResult = Message<"evenkeel.v1.CreateTransferResult"> &
   debitAccount?: Balances | undefined;
 
   /**
-   * The same for the credit account.
+   * The credit account's balances after the transfer, if requested. Absent if the account is spread
+   * or does not exist, if the transfer was refused before the account was read, or if a repeated
+   * post or void does not name it.
    *
    * @generated from field: evenkeel.v1.Balances credit_account = 4;
    */
   creditAccount?: Balances | undefined;
 
   /**
-   * The status is `linked_event_failed` only because the chain was booked before, with this transfer. The
-   * server looks the transfer up, and gives its timestamp. One that is archived counts as booked, and has
-   * the timestamp of this answer.
+   * True if the status is `linked_event_failed` only because the chain, with this transfer, was
+   * booked before. The server looks the transfer up, and returns its timestamp. An archived
+   * transfer counts as booked, and has the timestamp of this response.
    *
    * @generated from field: bool chain_exists = 5;
    */
@@ -576,7 +584,7 @@ export const BalancesSchema: GenMessage<Balances> = /*@__PURE__*/
  */
 export type LookupAccountsRequest = Message<"evenkeel.v1.LookupAccountsRequest"> & {
   /**
-   * A request takes 1 to 8,190 ids.
+   * The ids of 1 to 8,190 accounts.
    *
    * @generated from field: repeated bytes ids = 1;
    */
@@ -602,7 +610,7 @@ export const LookupAccountsRequestSchema: GenMessage<LookupAccountsRequest> = /*
  */
 export type LookupAccountsResponse = Message<"evenkeel.v1.LookupAccountsResponse"> & {
   /**
-   * Accounts come in the order of the ids.
+   * The accounts that exist, in the order of the ids.
    *
    * @generated from field: repeated evenkeel.v1.Account accounts = 1;
    */
@@ -621,7 +629,7 @@ export const LookupAccountsResponseSchema: GenMessage<LookupAccountsResponse> = 
  */
 export type LookupTransfersRequest = Message<"evenkeel.v1.LookupTransfersRequest"> & {
   /**
-   * A request takes 1 to 8,190 ids.
+   * The ids of 1 to 8,190 transfers.
    *
    * @generated from field: repeated bytes ids = 1;
    */
@@ -710,7 +718,7 @@ export const EraseNoteResultSchema: GenMessage<EraseNoteResult> = /*@__PURE__*/
  */
 export type LookupTransfersResponse = Message<"evenkeel.v1.LookupTransfersResponse"> & {
   /**
-   * Transfers come in the order of the ids.
+   * The transfers that exist, in the order of the ids.
    *
    * @generated from field: repeated evenkeel.v1.Transfer transfers = 1;
    */
@@ -844,16 +852,18 @@ export type GetAccountTransfersRequest = Message<"evenkeel.v1.GetAccountTransfer
   notes: boolean;
 
   /**
-   * Ask only this unit, from 1 on. Of a spread account it returns the transfers and balances of its own part,
-   * and the other units need not answer. 0 means every unit that has the account.
+   * Ask only this unit, from 1 on. For a spread (sharded) account, it returns the transfers and
+   * balances of its own part, and the other units need not answer. 0 means every unit that has the
+   * account.
    *
    * @generated from field: uint32 unit = 14;
    */
   unit: number;
 
   /**
-   * Return only the blocks that stand on the account, without reading its history. Their reasons come with
-   * `notes`. Excludes `balances`. The role `compliance` may make this call only with this field.
+   * Return only the blocks (freezes) that are in force on the account, without reading its history.
+   * Set `notes` to get their reasons. Excludes `balances`. The role `compliance` may make this call
+   * only with this field.
    *
    * @generated from field: bool blocks = 21;
    */
@@ -898,7 +908,7 @@ export const GetAccountTransfersRequestSchema: GenMessage<GetAccountTransfersReq
  */
 export type GetAccountTransfersResponse = Message<"evenkeel.v1.GetAccountTransfersResponse"> & {
   /**
-   * The account is as it was when this page was read.
+   * The account as it was when this page was read.
    *
    * @generated from field: evenkeel.v1.Account account = 1;
    */
@@ -929,25 +939,25 @@ export const GetAccountTransfersResponseSchema: GenMessage<GetAccountTransfersRe
  */
 export type GetStatementsRequest = Message<"evenkeel.v1.GetStatementsRequest"> & {
   /**
-   * 1 .. 256 ids, none of a spread account.
+   * The ids of 1 to 256 accounts. Spread (sharded) accounts are not allowed.
    *
    * @generated from field: repeated bytes account_ids = 1;
    */
   accountIds: Uint8Array[];
 
   /**
-   * The query for each account, without `account_id` and `page_token`. All pages together have at most 8,190
-   * rows, or 2,000 with `notes`, and a limit of 0 divides these evenly. A page may end early once as many rows as its limit, and at
-   * least 32, have been examined.
+   * The query for each account, without `account_id` and `page_token`. All pages together have at
+   * most 8,190 rows, or 2,000 with `notes`, and a limit of 0 divides these evenly. A page may end
+   * early once as many rows as its limit, and at least 32, have been examined.
    *
    * @generated from field: evenkeel.v1.GetAccountTransfersRequest query = 2;
    */
   query?: GetAccountTransfersRequest | undefined;
 
   /**
-   * Return accounts and rows that include only whole transfers and chains. See Consistent reads. A row that
-   * is left out for this reason may be older than one that is listed, and the balances do not include it.
-   * Further pages are plain reads.
+   * Return accounts and rows that include only whole transfers and chains. See Consistent reads. A
+   * row that is left out for this reason may be older than one that is listed, and the balances do
+   * not include it. Further pages are ordinary reads.
    *
    * @generated from field: bool consistent = 3;
    */
@@ -966,7 +976,8 @@ export const GetStatementsRequestSchema: GenMessage<GetStatementsRequest> = /*@_
  */
 export type GetStatementsResponse = Message<"evenkeel.v1.GetStatementsResponse"> & {
   /**
-   * In the order of the ids. Pass a `next_page_token` to GetAccountTransfers to continue.
+   * The first page of each account, in the order of the ids. Pass a `next_page_token` to
+   * GetAccountTransfers to continue.
    *
    * @generated from field: repeated evenkeel.v1.GetAccountTransfersResponse statements = 1;
    */
@@ -990,15 +1001,16 @@ export type AccountTransfer = Message<"evenkeel.v1.AccountTransfer"> & {
   transfer?: Transfer | undefined;
 
   /**
-   * When the unit of the account, or of this part of a spread account, booked the transfer. On the credit side of a
-   * transfer between units that is after its timestamp.
+   * When the transfer was booked by the account's unit, or for a spread (sharded) account by the
+   * unit of the part it used. On the credit side of a transfer between units, that is later than
+   * the transfer's `timestamp`.
    *
    * @generated from field: fixed64 booked_timestamp = 2;
    */
   bookedTimestamp: bigint;
 
   /**
-   * The account's balances after the transfer are there only if asked for.
+   * The account's balances after the transfer. Only set if the request has `balances`.
    *
    * @generated from field: evenkeel.v1.Balances balances = 3;
    */
@@ -1068,7 +1080,8 @@ export type GetAccountBalanceResponse = Message<"evenkeel.v1.GetAccountBalanceRe
   available: Uint8Array;
 
   /**
-   * The account's flags `closed` and `debits_blocked`, as in Account. A past time has neither.
+   * The account's flags `closed` and `debits_blocked`, as in Account. Neither is set for a past
+   * time.
    *
    * @generated from field: uint32 flags = 5;
    */
@@ -1189,8 +1202,8 @@ export type QueryAccountsRequest = Message<"evenkeel.v1.QueryAccountsRequest"> &
   pageToken: Uint8Array;
 
   /**
-   * Query only this unit, or all units if 0. A single unit lists every spread account, with the balances of
-   * its own part.
+   * Query only this unit, or all units if 0. A single unit lists every spread (sharded) account,
+   * with the balances of its own part.
    *
    * @generated from field: uint32 unit = 11;
    */
@@ -1217,7 +1230,8 @@ export const QueryAccountsRequestSchema: GenMessage<QueryAccountsRequest> = /*@_
  */
 export type QueryAccountsResponse = Message<"evenkeel.v1.QueryAccountsResponse"> & {
   /**
-   * The ledger's own accounts are left out: they have ids with all of the high 64 bits set.
+   * The matching accounts. The ledger's internal accounts, whose ids have all of the high 64 bits
+   * set, are left out.
    *
    * @generated from field: repeated evenkeel.v1.Account accounts = 1;
    */
@@ -1386,8 +1400,8 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   notes: boolean;
 
   /**
-   * Only transfers whose own note has exactly this reference, and is not erased. Their order, and the bounds
-   * of time, then go by the transfer's `timestamp`.
+   * Only transfers whose own note has exactly this reference, and is not erased. The order and the
+   * time bounds then use the transfer's `timestamp` instead of `booked_timestamp`.
    *
    * @generated from oneof evenkeel.v1.QueryTransfersRequest.if_reference
    */
@@ -1400,8 +1414,8 @@ export type QueryTransfersRequest = Message<"evenkeel.v1.QueryTransfersRequest">
   } | { case: undefined; value?: undefined };
 
   /**
-   * Ask only this unit, from 1 on, for the transfers whose home unit it is. The other units need not answer.
-   * 0 means all units.
+   * Ask only this unit, from 1 on, for the transfers whose home unit it is (see Units). The other
+   * units need not answer. 0 means all units.
    *
    * @generated from field: uint32 unit = 16;
    */
@@ -1449,7 +1463,8 @@ export type QueriedTransfer = Message<"evenkeel.v1.QueriedTransfer"> & {
   transfer?: Transfer | undefined;
 
   /**
-   * When the debit account's unit booked the transfer. For one between units that is a little after its timestamp.
+   * When the debit account's unit booked the transfer. For a transfer between units, that is a
+   * little later than its `timestamp`.
    *
    * @generated from field: fixed64 booked_timestamp = 2;
    */
@@ -1468,7 +1483,7 @@ export const QueriedTransferSchema: GenMessage<QueriedTransfer> = /*@__PURE__*/
  */
 export type WatchEventsRequest = Message<"evenkeel.v1.WatchEventsRequest"> & {
   /**
-   * Units are numbered from 1. GetTopology says how many there are.
+   * The unit to watch. Units are numbered from 1, and GetTopology says how many there are.
    *
    * @generated from field: uint32 unit = 1;
    */
@@ -1517,7 +1532,7 @@ export const WatchEventsRequestSchema: GenMessage<WatchEventsRequest> = /*@__PUR
  */
 export type WatchEventsResponse = Message<"evenkeel.v1.WatchEventsResponse"> & {
   /**
-   * A message has at least one event, unless it says `caught_up`.
+   * The next events. There is at least one, unless `caught_up` is set.
    *
    * @generated from field: repeated evenkeel.v1.Event events = 1;
    */
@@ -1532,8 +1547,9 @@ export type WatchEventsResponse = Message<"evenkeel.v1.WatchEventsResponse"> & {
   caughtUp: boolean;
 
   /**
-   * May come with `caught_up`, at most once an hour, if the stream has passed rows after its last event, such
-   * as those outside the caller's grants. Resume with this cursor, or a horizon may pass that of the event.
+   * A cursor beyond the stream's last event, if the stream has skipped rows since, such as those
+   * outside the caller's grants. It may come with `caught_up`, at most once an hour. Resume with
+   * this cursor, because the archive horizon may pass the last event's cursor.
    *
    * @generated from field: bytes cursor = 3;
    */
@@ -1571,15 +1587,15 @@ export type Event = Message<"evenkeel.v1.Event"> & {
   cursor: Uint8Array;
 
   /**
-   * ACCOUNT_CREATED has the account, without balances, and with the flags that it has now. A spread account makes an event
-   * in every unit.
+   * For ACCOUNT_CREATED: the account, without balances, and with the flags that it has now. A
+   * spread (sharded) account makes an event in every unit.
    *
    * @generated from field: evenkeel.v1.Account account = 4;
    */
   account?: Account | undefined;
 
   /**
-   * TRANSFER, PENDING, POSTED and VOIDED have the transfer, with the amount that was booked.
+   * For TRANSFER, PENDING, POSTED and VOIDED: the transfer, with the amount that was booked.
    *
    * @generated from field: evenkeel.v1.Transfer transfer = 5;
    */
@@ -1600,7 +1616,7 @@ export type Event = Message<"evenkeel.v1.Event"> & {
   } | { case: undefined; value?: undefined };
 
   /**
-   * POSTED, VOIDED and EXPIRED have the pending transfer, in its new state.
+   * For POSTED, VOIDED and EXPIRED: the pending transfer, in its new state.
    *
    * @generated from field: evenkeel.v1.Transfer pending_transfer = 7;
    */
@@ -1622,7 +1638,8 @@ export type Event = Message<"evenkeel.v1.Event"> & {
   debitAccount?: Balances | undefined;
 
   /**
-   * The same for the credit account.
+   * The credit account's balances after the event. Absent if another unit holds the account. For a
+   * spread account they are the balances of this unit's part.
    *
    * @generated from field: evenkeel.v1.Balances credit_account = 10;
    */
@@ -1636,28 +1653,29 @@ export type Event = Message<"evenkeel.v1.Event"> & {
   debitAccountRecord?: Account | undefined;
 
   /**
-   * The same for the credit account.
+   * The credit account's code, user data, time of creation and current flags, without balances.
    *
    * @generated from field: evenkeel.v1.Account credit_account_record = 12;
    */
   creditAccountRecord?: Account | undefined;
 
   /**
-   * NOTE_ERASED has the id of the transfer whose note was erased.
+   * For NOTE_ERASED: the id of the transfer whose note was erased.
    *
    * @generated from field: bytes transfer_id = 13;
    */
   transferId: Uint8Array;
 
   /**
-   * NOTE_ERASED has the timestamp of that transfer, which tells it from one with the same id in another unit.
+   * For NOTE_ERASED: the transfer's timestamp, which distinguishes it from a transfer with the same
+   * id in another unit.
    *
    * @generated from field: fixed64 transfer_timestamp = 14;
    */
   transferTimestamp: bigint;
 
   /**
-   * NOTE_ERASED has the ledger of that transfer.
+   * For NOTE_ERASED: the transfer's ledger.
    *
    * @generated from field: uint32 ledger = 15;
    */
@@ -1729,28 +1747,32 @@ export const AccountFlag = {
   CLOSED: 32,
 
   /**
-   * The account has a part in every unit. Excludes all other flags except `linked`. See Spread accounts.
+   * The account is sharded: it has a part in every unit. Excludes all other flags except `linked`.
+   * See Spread accounts.
    *
    * @generated from enum value: ACCOUNT_FLAG_SPREAD = 64;
    */
   SPREAD: 64,
 
   /**
-   * At least one block of the account's debits stands. Only the server sets this flag. See `blocking_debit`.
+   * At least one block (freeze) of the account's debits is in force. Only the server sets this
+   * flag. See `blocking_debit`.
    *
    * @generated from enum value: ACCOUNT_FLAG_DEBITS_BLOCKED = 128;
    */
   DEBITS_BLOCKED: 128,
 
   /**
-   * At least one block of the account's credits stands. Only the server sets this flag.
+   * At least one block (freeze) of the account's credits is in force. Only the server sets this
+   * flag.
    *
    * @generated from enum value: ACCOUNT_FLAG_CREDITS_BLOCKED = 256;
    */
   CREDITS_BLOCKED: 256,
 
   /**
-   * At least one block of an amount stands. Only the server sets this flag. See `blocking_amount`.
+   * At least one block (freeze) of an amount is in force. Only the server sets this flag. See
+   * `blocking_amount`.
    *
    * @generated from enum value: ACCOUNT_FLAG_AMOUNT_BLOCKED = 512;
    */
@@ -1921,7 +1943,8 @@ export const TransferFlag = {
   BLOCKING_DEBIT: 1024,
 
   /**
-   * As `blocking_debit`, but new transfers cannot credit the block's debit account. A block may have both flags.
+   * The transfer is a block (freeze) as with `blocking_debit`, but it stops new transfers from
+   * crediting the block's debit account. A block may have both flags.
    *
    * @generated from enum value: TRANSFER_FLAG_BLOCKING_CREDIT = 2048;
    */
@@ -1937,9 +1960,10 @@ export const TransferFlag = {
   OVERDRAWING: 4096,
 
   /**
-   * The transfer is a block as with `blocking_debit`, but of its amount alone, which may be more than the account
-   * has. The amount is pending until the block ends, so ordinary debits can use only what exceeds it. The account
-   * must have the flag `debits_must_not_exceed_credits`. Excludes the other two blocking flags.
+   * The transfer is a block (freeze) as with `blocking_debit`, but only of its amount, which may be
+   * more than the account has. The amount is pending until the block ends, so ordinary debits can
+   * use only what exceeds it. The account must have the flag `debits_must_not_exceed_credits`.
+   * Excludes the other two blocking flags.
    *
    * @generated from enum value: TRANSFER_FLAG_BLOCKING_AMOUNT = 8192;
    */
@@ -1999,8 +2023,8 @@ export const ErasureStatus = {
   NOT_FOUND: 4,
 
   /**
-   * The transfer is behind the horizon, and the servers keep no note of it in the caller's ledgers. The
-   * backup may have one, which is not erased.
+   * The transfer is older than the archive horizon, and the servers keep no note of it in the
+   * caller's ledgers. The backup may have one, which is not erased.
    *
    * @generated from enum value: ERASURE_STATUS_ARCHIVED = 5;
    */
@@ -2230,7 +2254,7 @@ export const AccountStatus = {
   ID_MUST_NOT_BE_ZERO: 6,
 
   /**
-   * The high 64 bits of `id` are all ones, which is reserved for the ledger's own accounts.
+   * The high 64 bits of `id` are all ones, which is reserved for the ledger's internal accounts.
    *
    * @generated from enum value: ACCOUNT_STATUS_ID_MUST_NOT_BE_INT_MAX = 7;
    */
@@ -2493,7 +2517,8 @@ export const TransferStatus = {
   DEBIT_ACCOUNT_ID_MUST_NOT_BE_ZERO: 8,
 
   /**
-   * The high 64 bits of `debit_account_id` are all ones, which is reserved for the ledger's own accounts.
+   * The high 64 bits of `debit_account_id` are all ones, which is reserved for the ledger's
+   * internal accounts.
    *
    * @generated from enum value: TRANSFER_STATUS_DEBIT_ACCOUNT_ID_MUST_NOT_BE_INT_MAX = 9;
    */
@@ -2507,7 +2532,8 @@ export const TransferStatus = {
   CREDIT_ACCOUNT_ID_MUST_NOT_BE_ZERO: 10,
 
   /**
-   * The high 64 bits of `credit_account_id` are all ones, which is reserved for the ledger's own accounts.
+   * The high 64 bits of `credit_account_id` are all ones, which is reserved for the ledger's
+   * internal accounts.
    *
    * @generated from enum value: TRANSFER_STATUS_CREDIT_ACCOUNT_ID_MUST_NOT_BE_INT_MAX = 11;
    */
@@ -2903,8 +2929,8 @@ export const TransferStatus = {
   EXISTS_WITH_DIFFERENT_LEDGER: 67,
 
   /**
-   * An earlier attempt with this id was refused with a status that burns the id. Nothing was booked. Use a
-   * new id.
+   * An earlier attempt with this id was refused with a status that burns the id (makes it fail for
+   * good), such as `exceeds_credits`. Nothing was booked. Use a new id.
    *
    * @generated from enum value: TRANSFER_STATUS_ID_ALREADY_FAILED = 68;
    */
@@ -2919,7 +2945,8 @@ export const TransferStatus = {
   CROSSING_CHAIN_UNSUPPORTED: 128,
 
   /**
-   * A balancing or closing flag applies to a spread account, whose whole balance no single unit knows.
+   * A balancing or closing flag applies to a spread (sharded) account, whose whole balance no
+   * single unit knows.
    *
    * @generated from enum value: TRANSFER_STATUS_SPREAD_ACCOUNT_MUST_NOT_BALANCE_OR_CLOSE = 129;
    */
@@ -2934,14 +2961,16 @@ export const TransferStatus = {
   EXISTS_WITH_DIFFERENT_NOTE: 130,
 
   /**
-   * The debit account is blocked for debits, or has a block and the transfer would close it. Burns the id.
+   * The debit account is blocked (frozen) for debits, or has a block and the transfer would close
+   * it. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_DEBIT_ACCOUNT_BLOCKED = 131;
    */
   DEBIT_ACCOUNT_BLOCKED: 131,
 
   /**
-   * The credit account is blocked for credits, or has a block and the transfer would close it. Burns the id.
+   * The credit account is blocked (frozen) for credits, or has a block and the transfer would close
+   * it. Burns the id.
    *
    * @generated from enum value: TRANSFER_STATUS_CREDIT_ACCOUNT_BLOCKED = 132;
    */
@@ -2955,7 +2984,8 @@ export const TransferStatus = {
   BLOCK_MUST_BE_PENDING_AND_ZERO: 133,
 
   /**
-   * The debit account of a block is a spread account, or its credit account is not.
+   * The transfer is a block (freeze) whose debit account is a spread account, or whose credit
+   * account is not.
    *
    * @generated from enum value: TRANSFER_STATUS_BLOCK_HAS_WRONG_ACCOUNTS = 134;
    */
@@ -2969,8 +2999,8 @@ export const TransferStatus = {
   PENDING_TRANSFER_HAS_DIFFERENT_BLOCKING_FLAGS: 135,
 
   /**
-   * The id begins with a time a day or more before the horizon. Nothing was booked now, but a
-   * transfer with this id may have been booked before.
+   * The id begins with a time that is a day or more before the archive horizon. Nothing was booked
+   * now, but a transfer with this id may have been booked before.
    *
    * @generated from enum value: TRANSFER_STATUS_ID_TOO_OLD = 136;
    */
@@ -2984,7 +3014,8 @@ export const TransferStatus = {
   EXISTS_ARCHIVED: 137,
 
   /**
-   * The pending transfer is from before the horizon, and is no longer pending, if it ever was.
+   * The pending transfer is from before the archive horizon, and is no longer pending, if it ever
+   * was.
    *
    * @generated from enum value: TRANSFER_STATUS_PENDING_TRANSFER_ARCHIVED = 138;
    */
@@ -3096,7 +3127,7 @@ export const TransferStatusSchema: GenEnum<TransferStatus> = /*@__PURE__*/
  *
  * ## Consistent reads
  *
- * A plain read includes everything that was acknowledged before it began. It reads each unit at a different
+ * An ordinary read includes everything that was acknowledged before it began. It reads each unit at a different
  * moment, however, and so may show one side of a transfer or a part of a chain. With `consistent`, the answer
  * contains only whole transfers and chains, together with all that they depend on. Of two unrelated transfers
  * that are both booked during the call, it may contain only the later one.
@@ -3117,7 +3148,7 @@ export const TransferStatusSchema: GenEnum<TransferStatus> = /*@__PURE__*/
  * A chain is a sequence of events with the flag `linked`, ended by the first event without it, all in one
  * request. It succeeds or fails as a whole. Its members are applied in order, and each sees the effects of
  * those before it. If a member fails, it gets its own status and all others get `linked_event_failed`.
- * Nothing of the chain remains, except that the failed member's status may burn its id.
+ * Nothing of the chain remains, except that the failed member's status may burn its id (see TransferStatus).
  *
  * `exists` also stops a chain. A chain that has been booked therefore answers a retry with `exists` for its
  * first member and `linked_event_failed` for the others. Servers retry among themselves, so a client's first
@@ -3252,9 +3283,9 @@ export const Ledger: GenService<{
     output: typeof GetAccountTransfersResponseSchema;
   },
   /**
-   * Returns the first page of GetAccountTransfers for each of many accounts, at a fraction of the cost of
-   * separate calls. Accounts that do not exist are left out. Each account is read at a different moment
-   * unless the request is `consistent`.
+   * Returns the first page of GetAccountTransfers for each of many accounts, at a fraction of the
+   * cost of separate calls. Accounts that do not exist are left out. Each account is read at a
+   * different moment unless the request is `consistent`.
    *
    * @generated from rpc evenkeel.v1.Ledger.GetStatements
    */

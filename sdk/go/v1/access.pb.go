@@ -25,20 +25,21 @@ type AccessRole int32
 
 const (
 	AccessRole_ACCESS_ROLE_UNSPECIFIED AccessRole = 0
-	// Looks up, queries and watches.
+	// May look up and query accounts and transfers, and watch events.
 	AccessRole_ACCESS_ROLE_READER AccessRole = 1
-	// Creates accounts and transfers.
+	// May create accounts and transfers.
 	AccessRole_ACCESS_ROLE_WRITER AccessRole = 2
-	// Changes servers, zones and ledgers, and sees crossings and trial balances.
+	// May change servers, zones and ledgers, and read cross-unit transfers (crossings) and trial
+	// balances.
 	AccessRole_ACCESS_ROLE_OPERATOR AccessRole = 3
-	// Seals, exports, and reads trial balances and the access log.
+	// May seal epochs, export audit bundles, and read trial balances and the access log.
 	AccessRole_ACCESS_ROLE_AUDITOR AccessRole = 4
-	// Grants and revokes, and changes audit keys.
+	// May grant and revoke roles, and change audit keys.
 	AccessRole_ACCESS_ROLE_ADMINISTRATOR AccessRole = 5
-	// Makes the calls of the service Bank. It creates no account or transfer of its own, but lets a writer
-	// book on the bank's accounts in a reserved ledger.
+	// May make the calls of the service Bank. The role does not allow creating accounts or transfers
+	// directly, but lets a writer book on the bank's accounts in a reserved ledger.
 	AccessRole_ACCESS_ROLE_LENDER AccessRole = 6
-	// Sets and lifts blocks, and erases notes.
+	// May set and lift account blocks (freezes), and erase transfer notes.
 	AccessRole_ACCESS_ROLE_COMPLIANCE AccessRole = 7
 	// Lets a writer send transfers with the flag `overdrawing` from the accounts of this grant.
 	AccessRole_ACCESS_ROLE_OVERDRAWER AccessRole = 8
@@ -97,7 +98,7 @@ func (AccessRole) EnumDescriptor() ([]byte, []int) {
 	return file_evenkeel_v1_access_proto_rawDescGZIP(), []int{0}
 }
 
-// Codes of accounts, 1 .. 65535. The range includes both.
+// An inclusive range of account codes, within 1 to 65535.
 type CodeRange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	First         uint32                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
@@ -154,13 +155,13 @@ type Grant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Role  AccessRole             `protobuf:"varint,2,opt,name=role,proto3,enum=evenkeel.v1.AccessRole" json:"role,omitempty"`
-	// The grant holds in this ledger. 0 = in all.
+	// The ledger in which the grant applies. 0 means all ledgers.
 	Ledger uint32 `protobuf:"varint,3,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// The grant holds for accounts with these codes. None = for all.
+	// The account codes to which the grant applies. Empty means all codes.
 	Codes []*CodeRange `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
-	// The transfers a second that each server accepts from this name. 0 means no limit.
+	// The maximum transfers per second that each server accepts from this name. 0 means no limit.
 	TransfersPerSecond uint32 `protobuf:"varint,5,opt,name=transfers_per_second,json=transfersPerSecond,proto3" json:"transfers_per_second,omitempty"`
-	// The connections that each server accepts from this name. 0 means no limit.
+	// The maximum number of connections that each server accepts from this name. 0 means no limit.
 	Connections   uint32 `protobuf:"varint,6,opt,name=connections,proto3" json:"connections,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -276,10 +277,11 @@ func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
 
 type WhoAmIResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name is empty for plaintext from another machine.
+	// The caller's name. Empty for a plaintext connection from another machine.
 	Name    string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	InForce bool   `protobuf:"varint,2,opt,name=in_force,json=inForce,proto3" json:"in_force,omitempty"`
-	// Includes a grant for an administrator that the answering server's configuration names.
+	// The caller's grants, including one as administrator if the answering server's configuration
+	// names the caller as such.
 	Grants        []*Grant `protobuf:"bytes,3,rep,name=grants,proto3" json:"grants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -376,13 +378,13 @@ type ListGrantsResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	InForce  bool                   `protobuf:"varint,1,opt,name=in_force,json=inForce,proto3" json:"in_force,omitempty"`
 	FourEyes bool                   `protobuf:"varint,2,opt,name=four_eyes,json=fourEyes,proto3" json:"four_eyes,omitempty"`
-	// Grants ascend by name, role and ledger.
+	// All grants, sorted by name, role and ledger.
 	Grants []*Grant `protobuf:"bytes,3,rep,name=grants,proto3" json:"grants,omitempty"`
 	// The administrators in the answering server's configuration.
 	ConfiguredAdministrators []string          `protobuf:"bytes,4,rep,name=configured_administrators,json=configuredAdministrators,proto3" json:"configured_administrators,omitempty"`
 	Waiting                  []*WaitingRequest `protobuf:"bytes,5,rep,name=waiting,proto3" json:"waiting,omitempty"`
-	// Whether four eyes also cover every grant and revoke, Survive, and the calls that move units. This begins
-	// with cluster version 19.
+	// Whether a second person's approval (four eyes) is also needed for every grant and revoke, for
+	// Survive, and for the calls that move units. This begins with cluster version 19.
 	FourEyesStrict bool `protobuf:"varint,6,opt,name=four_eyes_strict,json=fourEyesStrict,proto3" json:"four_eyes_strict,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -530,13 +532,13 @@ func (x *WaitingRequest) GetExpiresTimestamp() uint64 {
 	return 0
 }
 
-// The fields mean what those of Grant do. Readers and writers can be limited to ledgers and codes, and the
-// roles lender and compliance to ledgers.
+// The fields have the same meaning as in Grant. The roles reader and writer can be limited to
+// ledgers and account codes, and the roles lender and compliance to ledgers.
 type GrantRoleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Role  AccessRole             `protobuf:"varint,2,opt,name=role,proto3,enum=evenkeel.v1.AccessRole" json:"role,omitempty"`
-	// Each ledger gets a grant. None = one grant for all.
+	// The ledgers that each get a grant. Empty means one grant for all ledgers.
 	Ledgers            []uint32     `protobuf:"varint,3,rep,packed,name=ledgers,proto3" json:"ledgers,omitempty"`
 	Codes              []*CodeRange `protobuf:"bytes,4,rep,name=codes,proto3" json:"codes,omitempty"`
 	TransfersPerSecond uint32       `protobuf:"varint,5,opt,name=transfers_per_second,json=transfersPerSecond,proto3" json:"transfers_per_second,omitempty"`
@@ -619,7 +621,7 @@ func (x *GrantRoleRequest) GetConnections() uint32 {
 
 type GrantRoleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// False if the name had these very grants.
+	// False if the name already had exactly these grants.
 	Changed       bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -666,7 +668,7 @@ type RevokeRoleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Role  AccessRole             `protobuf:"varint,2,opt,name=role,proto3,enum=evenkeel.v1.AccessRole" json:"role,omitempty"`
-	// Only the grants of these ledgers go. None = all grants of the role.
+	// The ledgers whose grants are revoked. Empty means all grants of the role.
 	Ledgers       []uint32 `protobuf:"varint,3,rep,packed,name=ledgers,proto3" json:"ledgers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -771,7 +773,7 @@ func (x *RevokeRoleResponse) GetChanged() bool {
 type ReserveLedgerRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// Let all writers book on the bank's accounts again.
+	// Undo the reservation, so that all writers can book on the bank's accounts again.
 	Undo          bool `protobuf:"varint,2,opt,name=undo,proto3" json:"undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -823,7 +825,7 @@ func (x *ReserveLedgerRequest) GetUndo() bool {
 
 type ReserveLedgerResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// False if the ledger was already as asked.
+	// False if the ledger was already in the requested state.
 	Changed       bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -868,10 +870,11 @@ func (x *ReserveLedgerResponse) GetChanged() bool {
 
 type EnableRightsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Grant all roles to `local`: overdrawer only if all servers support it.
+	// Grant all roles to the caller `local` (plaintext on loopback). It gets overdrawer only if all
+	// servers support that role.
 	KeepLocal bool `protobuf:"varint,1,opt,name=keep_local,json=keepLocal,proto3" json:"keep_local,omitempty"`
-	// From now on a second person approves every grant and revoke, and changes of servers, of audit
-	// keys, of where units live and of what commits survive.
+	// From now on, require a second person's approval for every grant and revoke, and for changes of
+	// servers, audit keys, unit placements and the commit rule (Survive).
 	FourEyes      bool `protobuf:"varint,2,opt,name=four_eyes,json=fourEyes,proto3" json:"four_eyes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1014,7 +1017,8 @@ type ApproveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A description of what was done.
 	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
-	// Set if the cluster goes on working after the answer. Cluster/GetTopology shows how far it is.
+	// The approved change, if the cluster continues with it in the background. Cluster/GetTopology
+	// shows the progress.
 	Change        *ApprovedChange `protobuf:"bytes,2,opt,name=change,proto3" json:"change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1064,16 +1068,16 @@ func (x *ApproveResponse) GetChange() *ApprovedChange {
 	return nil
 }
 
-// At most one of the fields is set.
+// A change of the cluster that continues after its approval. At most one of the fields is set.
 type ApprovedChange struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	AddedServerId    uint32                 `protobuf:"varint,1,opt,name=added_server_id,json=addedServerId,proto3" json:"added_server_id,omitempty"`
 	RemovedServerIds []uint32               `protobuf:"varint,2,rep,packed,name=removed_server_ids,json=removedServerIds,proto3" json:"removed_server_ids,omitempty"`
-	// These units are to live on these servers. Some may be there already.
+	// The units to move, with their target servers. Some may be there already.
 	Moves []*UnitGoal `protobuf:"bytes,3,rep,name=moves,proto3" json:"moves,omitempty"`
-	// These servers are to hold every unit.
+	// The servers that are to hold a full replica of all units.
 	Keepers []uint32 `protobuf:"varint,4,rep,packed,name=keepers,proto3" json:"keepers,omitempty"`
-	// Commits are to outlive the loss of a `zone`, or of a `city`.
+	// The loss that commits are to survive: `zone` or `city`.
 	Survives      string `protobuf:"bytes,5,opt,name=survives,proto3" json:"survives,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -63,23 +63,25 @@ type AccessClient interface {
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
 	// Returns all grants, and the requests that wait for approval. Linearizable.
 	ListGrants(ctx context.Context, in *ListGrantsRequest, opts ...grpc.CallOption) (*ListGrantsResponse, error)
-	// Gives a name a role. The grant replaces one with the same name, role and ledger, and adds to all others.
-	// A cluster's first grant fails with FAILED_PRECONDITION (`servers_not_ready`) until all servers answer.
+	// Grants a role to a caller's name. The grant replaces one with the same name, role and ledger,
+	// and adds to all others. A cluster's first grant fails with FAILED_PRECONDITION
+	// (`servers_not_ready`) until all servers answer.
 	GrantRole(ctx context.Context, in *GrantRoleRequest, opts ...grpc.CallOption) (*GrantRoleResponse, error)
-	// Takes a role away, with effect on open streams too. Fails with FAILED_PRECONDITION: `last_administrator`,
-	// `granted_everywhere` or `configured_administrator`.
+	// Revokes a role, with effect on open streams too. Fails with FAILED_PRECONDITION:
+	// `last_administrator`, `granted_everywhere` or `configured_administrator`.
 	RevokeRole(ctx context.Context, in *RevokeRoleRequest, opts ...grpc.CallOption) (*RevokeRoleResponse, error)
-	// Reserves a ledger for the bank, or opens it again. While rights are in force, only the service Bank, and
-	// writers that are also lenders there, can then create the bank's accounts, book on those that hold its
-	// state, or close and unlock deposits. The calls of Bank that book need the role lender there. Fails with
-	// FAILED_PRECONDITION (`release_too_old`) before cluster version 26.
+	// Reserves a ledger for the bank, or undoes the reservation. While rights are enforced, only the
+	// service Bank, and writers that are also lenders in that ledger, can then create the bank's
+	// accounts, book on the accounts that hold its state, or close and unlock deposits. The calls of
+	// Bank that book need the role lender in that ledger. Fails with FAILED_PRECONDITION
+	// (`release_too_old`) before cluster version 26.
 	ReserveLedger(ctx context.Context, in *ReserveLedgerRequest, opts ...grpc.CallOption) (*ReserveLedgerResponse, error)
 	// Starts enforcing grants. This cannot be undone. Fails with FAILED_PRECONDITION while a server does not
 	// answer, accepts plaintext beyond loopback, or has no administrator in its configuration.
 	EnableRights(ctx context.Context, in *EnableRightsRequest, opts ...grpc.CallOption) (*EnableRightsResponse, error)
-	// Carries out a request that somebody else has made. If that fails, the request keeps waiting. Fails with
-	// NOT_FOUND (`request_unknown`), or with PERMISSION_DENIED for the caller's own request (`own_request`) and
-	// if either person is `local`.
+	// Approves and carries out a waiting request that another person has made (four eyes). If that
+	// fails, the request keeps waiting. Fails with NOT_FOUND (`request_unknown`), or with
+	// PERMISSION_DENIED for the caller's own request (`own_request`) and if either person is `local`.
 	Approve(ctx context.Context, in *ApproveRequest, opts ...grpc.CallOption) (*ApproveResponse, error)
 	// Discards a request that waits for approval.
 	Reject(ctx context.Context, in *RejectRequest, opts ...grpc.CallOption) (*RejectResponse, error)
@@ -218,23 +220,25 @@ type AccessServer interface {
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
 	// Returns all grants, and the requests that wait for approval. Linearizable.
 	ListGrants(context.Context, *ListGrantsRequest) (*ListGrantsResponse, error)
-	// Gives a name a role. The grant replaces one with the same name, role and ledger, and adds to all others.
-	// A cluster's first grant fails with FAILED_PRECONDITION (`servers_not_ready`) until all servers answer.
+	// Grants a role to a caller's name. The grant replaces one with the same name, role and ledger,
+	// and adds to all others. A cluster's first grant fails with FAILED_PRECONDITION
+	// (`servers_not_ready`) until all servers answer.
 	GrantRole(context.Context, *GrantRoleRequest) (*GrantRoleResponse, error)
-	// Takes a role away, with effect on open streams too. Fails with FAILED_PRECONDITION: `last_administrator`,
-	// `granted_everywhere` or `configured_administrator`.
+	// Revokes a role, with effect on open streams too. Fails with FAILED_PRECONDITION:
+	// `last_administrator`, `granted_everywhere` or `configured_administrator`.
 	RevokeRole(context.Context, *RevokeRoleRequest) (*RevokeRoleResponse, error)
-	// Reserves a ledger for the bank, or opens it again. While rights are in force, only the service Bank, and
-	// writers that are also lenders there, can then create the bank's accounts, book on those that hold its
-	// state, or close and unlock deposits. The calls of Bank that book need the role lender there. Fails with
-	// FAILED_PRECONDITION (`release_too_old`) before cluster version 26.
+	// Reserves a ledger for the bank, or undoes the reservation. While rights are enforced, only the
+	// service Bank, and writers that are also lenders in that ledger, can then create the bank's
+	// accounts, book on the accounts that hold its state, or close and unlock deposits. The calls of
+	// Bank that book need the role lender in that ledger. Fails with FAILED_PRECONDITION
+	// (`release_too_old`) before cluster version 26.
 	ReserveLedger(context.Context, *ReserveLedgerRequest) (*ReserveLedgerResponse, error)
 	// Starts enforcing grants. This cannot be undone. Fails with FAILED_PRECONDITION while a server does not
 	// answer, accepts plaintext beyond loopback, or has no administrator in its configuration.
 	EnableRights(context.Context, *EnableRightsRequest) (*EnableRightsResponse, error)
-	// Carries out a request that somebody else has made. If that fails, the request keeps waiting. Fails with
-	// NOT_FOUND (`request_unknown`), or with PERMISSION_DENIED for the caller's own request (`own_request`) and
-	// if either person is `local`.
+	// Approves and carries out a waiting request that another person has made (four eyes). If that
+	// fails, the request keeps waiting. Fails with NOT_FOUND (`request_unknown`), or with
+	// PERMISSION_DENIED for the caller's own request (`own_request`) and if either person is `local`.
 	Approve(context.Context, *ApproveRequest) (*ApproveResponse, error)
 	// Discards a request that waits for approval.
 	Reject(context.Context, *RejectRequest) (*RejectResponse, error)

@@ -23,11 +23,11 @@ const (
 
 type ReadAccessLogRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "calls" or "refusals".
+	// The hash chain to read: "calls" or "refusals".
 	Chain string `protobuf:"bytes,1,opt,name=chain,proto3" json:"chain,omitempty"`
-	// Empty for the first page.
+	// The previous page's `next_page_token`, or empty for the first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Lines from before this time, in nanoseconds since 1970, may be left out. 0 gives all.
+	// A time in nanoseconds since 1970. Older lines may be left out. 0 returns all lines.
 	TimestampMin  uint64 `protobuf:"varint,3,opt,name=timestamp_min,json=timestampMin,proto3" json:"timestamp_min,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -140,9 +140,9 @@ func (x *ReadAccessLogResponse) GetNextPageToken() string {
 
 type ListNotedHeadsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "calls" or "refusals".
+	// The hash chain to read: "calls" or "refusals".
 	Chain string `protobuf:"bytes,1,opt,name=chain,proto3" json:"chain,omitempty"`
-	// Empty for the first page.
+	// The previous page's `next_page_token`, or empty for the first page.
 	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -194,7 +194,8 @@ func (x *ListNotedHeadsRequest) GetPageToken() string {
 
 type ListNotedHeadsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At most 1 MiB of whole lines, each a noted head, byte for byte as they are stored and hashed.
+	// At most 1 MiB of whole lines, byte for byte as they are stored and hashed. Each records the
+	// head of another server's hash chain.
 	Lines []byte `protobuf:"bytes,1,opt,name=lines,proto3" json:"lines,omitempty"`
 	// Empty after the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -248,7 +249,8 @@ func (x *ListNotedHeadsResponse) GetNextPageToken() string {
 
 type TrimAccessLogRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name of a file. The caller has stored it and all before it. Nothing is deleted if there is no such file.
+	// The name of the newest file that the caller has stored, together with all files before it.
+	// Nothing is deleted if there is no such file.
 	StoredThrough string `protobuf:"bytes,1,opt,name=stored_through,json=storedThrough,proto3" json:"stored_through,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -293,7 +295,7 @@ func (x *TrimAccessLogRequest) GetStoredThrough() string {
 
 type TrimAccessLogResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Oldest first. These files never change.
+	// The finished files that are left, oldest first. They never change.
 	Files         []*AccessLogFile `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -338,9 +340,10 @@ func (x *TrimAccessLogResponse) GetFiles() []*AccessLogFile {
 
 type AccessLogFile struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of the first line in 15 digits, a hyphen, 16 hex digits that tell logs apart, and ".jsonl".
+	// The file's name: the number of its first line in 15 digits, a hyphen, 16 hex digits that
+	// identify the log, and ".jsonl".
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// ReadAccessLog gives the file's first page for this token.
+	// The token for which ReadAccessLog returns the file's first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// The size of the file. A page never has lines of two files.
 	SizeBytes     uint64 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
@@ -499,7 +502,7 @@ type AccessLogHead struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of the newest line, or 0 if there is none.
 	Line uint64 `protobuf:"varint,1,opt,name=line,proto3" json:"line,omitempty"`
-	// The SHA-256 of that line, as 64 hex digits.
+	// The SHA-256 of the newest line, as 64 hex digits.
 	Hash          string `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

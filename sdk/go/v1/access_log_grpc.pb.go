@@ -29,17 +29,19 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Serves the answering server's access log, which records refused callers and the calls of operators,
-// auditors and administrators. Each server has its own log, with two hash chains (see
-// docs/reference/storage-formats.md). Calls fail with UNAVAILABLE (`access_log_failed`) if its files cannot be read,
-// and with RESOURCE_EXHAUSTED if they should be repeated later. Unknown fields are handled as in the service
-// Ledger.
+// Serves the answering server's access log, which records refused callers and the calls of
+// operators, auditors and administrators. Each server has its own log, with two hash chains:
+// "calls" and "refusals" (see docs/reference/storage-formats.md). Calls fail with UNAVAILABLE
+// (`access_log_failed`) if the log's files cannot be read, and with RESOURCE_EXHAUSTED if they
+// should be repeated later. Unknown fields are handled as in the service Ledger.
 type AccessLogClient interface {
-	// Returns the lines of one chain, oldest first.
+	// Returns a page of the lines of one hash chain, oldest first.
 	ReadAccessLog(ctx context.Context, in *ReadAccessLogRequest, opts ...grpc.CallOption) (*ReadAccessLogResponse, error)
-	// Returns the heads of the other servers' chains that this server has recorded, oldest first.
+	// Returns the heads (latest line number and hash) of the other servers' hash chains that this
+	// server has recorded, oldest first.
 	ListNotedHeads(ctx context.Context, in *ListNotedHeadsRequest, opts ...grpc.CallOption) (*ListNotedHeadsResponse, error)
-	// Returns the latest durable line of each chain, for another server to record.
+	// Returns the number and hash of the latest durable line of each hash chain, for another server
+	// to record.
 	GetAccessLogHead(ctx context.Context, in *GetAccessLogHeadRequest, opts ...grpc.CallOption) (*GetAccessLogHeadResponse, error)
 	// Deletes files of the chain "calls" that the caller has stored, except for the newest 256 MiB, and lists
 	// the finished files that are left. Only the names in the server's `archive.logArchivers` may call it.
@@ -98,17 +100,19 @@ func (c *accessLogClient) TrimAccessLog(ctx context.Context, in *TrimAccessLogRe
 // All implementations must embed UnimplementedAccessLogServer
 // for forward compatibility.
 //
-// Serves the answering server's access log, which records refused callers and the calls of operators,
-// auditors and administrators. Each server has its own log, with two hash chains (see
-// docs/reference/storage-formats.md). Calls fail with UNAVAILABLE (`access_log_failed`) if its files cannot be read,
-// and with RESOURCE_EXHAUSTED if they should be repeated later. Unknown fields are handled as in the service
-// Ledger.
+// Serves the answering server's access log, which records refused callers and the calls of
+// operators, auditors and administrators. Each server has its own log, with two hash chains:
+// "calls" and "refusals" (see docs/reference/storage-formats.md). Calls fail with UNAVAILABLE
+// (`access_log_failed`) if the log's files cannot be read, and with RESOURCE_EXHAUSTED if they
+// should be repeated later. Unknown fields are handled as in the service Ledger.
 type AccessLogServer interface {
-	// Returns the lines of one chain, oldest first.
+	// Returns a page of the lines of one hash chain, oldest first.
 	ReadAccessLog(context.Context, *ReadAccessLogRequest) (*ReadAccessLogResponse, error)
-	// Returns the heads of the other servers' chains that this server has recorded, oldest first.
+	// Returns the heads (latest line number and hash) of the other servers' hash chains that this
+	// server has recorded, oldest first.
 	ListNotedHeads(context.Context, *ListNotedHeadsRequest) (*ListNotedHeadsResponse, error)
-	// Returns the latest durable line of each chain, for another server to record.
+	// Returns the number and hash of the latest durable line of each hash chain, for another server
+	// to record.
 	GetAccessLogHead(context.Context, *GetAccessLogHeadRequest) (*GetAccessLogHeadResponse, error)
 	// Deletes files of the chain "calls" that the caller has stored, except for the newest 256 MiB, and lists
 	// the finished files that are left. Only the names in the server's `archive.logArchivers` may call it.

@@ -151,11 +151,12 @@ type GetAuditKeysResponse struct {
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	ServerId  uint32                 `protobuf:"varint,2,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
 	Zone      string                 `protobuf:"bytes,3,opt,name=zone,proto3" json:"zone,omitempty"`
-	// The key that the answering server signs with, as C2SP's vkey.
+	// The public key that the answering server signs with, as a C2SP vkey.
 	CosignerKey string `protobuf:"bytes,4,opt,name=cosigner_key,json=cosignerKey,proto3" json:"cosigner_key,omitempty"`
-	// The keys of all logs, log 0 first, and of bundles, for each generation of secrets that the answering server has.
+	// The public keys of all logs, log 0 first, and of audit bundles, for each generation of secrets
+	// that the answering server has.
 	LogKeys []string `protobuf:"bytes,5,rep,name=log_keys,json=logKeys,proto3" json:"log_keys,omitempty"`
-	// The number of lines in the server's secret file.
+	// The number of key generations, one for each line in the server's secret file.
 	Generations uint32 `protobuf:"varint,6,opt,name=generations,proto3" json:"generations,omitempty"`
 	// The keys that the other servers last reported, as C2SP vkeys. Each key's name identifies its server.
 	OtherCosignerKeys []string `protobuf:"bytes,7,rep,name=other_cosigner_keys,json=otherCosignerKeys,proto3" json:"other_cosigner_keys,omitempty"`
@@ -244,7 +245,7 @@ func (x *GetAuditKeysResponse) GetOtherCosignerKeys() []string {
 
 type SealRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An epoch that was taken before. 0 takes a new one.
+	// An existing epoch to seal. 0 starts a new one.
 	Epoch         uint32 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -345,8 +346,8 @@ type ExportRequest struct {
 	//	*ExportRequest_Transfer
 	//	*ExportRequest_Consistency
 	Scope isExportRequest_Scope `protobuf_oneof:"scope"`
-	// The start of the period. If absent, the period starts with the books, or at the horizon once records are
-	// archived. `fromEpoch` in bundle.json says where.
+	// The start of the period. If absent, the period starts with the first record, or at the archive
+	// horizon once records are archived. `fromEpoch` in bundle.json gives the actual start.
 	From *ExportPoint `protobuf:"bytes,8,opt,name=from,proto3" json:"from,omitempty"`
 	// The end of the period. If absent, a new epoch is sealed.
 	To *ExportPoint `protobuf:"bytes,9,opt,name=to,proto3" json:"to,omitempty"`
@@ -355,9 +356,9 @@ type ExportRequest struct {
 	// Adds the notes of the transfers in the scope, with proofs, which makes a bundle of version 3. Only `all`,
 	// `ledger`, `account` and `transfer` take it. More than 1,000,000 notes fail with `bad_range`.
 	Notes bool `protobuf:"varint,11,opt,name=notes,proto3" json:"notes,omitempty"`
-	// With the scope `transfer`: its entries from a backup, one for each unit, after a request without them was
-	// refused with FAILED_PRECONDITION (`archived`). An entry that is not in the unit's log fails with
-	// INVALID_ARGUMENT (`backup_foreign`).
+	// With the scope `transfer`: the archived transfer's log entries from a backup, one for each
+	// unit. Send them after a request without them was refused with FAILED_PRECONDITION (`archived`).
+	// An entry that is not in the unit's log fails with INVALID_ARGUMENT (`backup_foreign`).
 	Archived      []*ArchivedEntry `protobuf:"bytes,12,rep,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -556,9 +557,10 @@ type ArchivedEntry struct {
 	Unit  uint32                 `protobuf:"varint,1,opt,name=unit,proto3" json:"unit,omitempty"`
 	// The index of the entry in the unit's log.
 	Leaf uint64 `protobuf:"varint,2,opt,name=leaf,proto3" json:"leaf,omitempty"`
-	// The salt and the record.
+	// The entry's bytes: the salt and the record.
 	Entry []byte `protobuf:"bytes,3,opt,name=entry,proto3" json:"entry,omitempty"`
-	// The 256 leaf hashes of the entry's tile. They may be left out if the tile holds a seal.
+	// The 256 leaf hashes of the Merkle tree's tile that contains the entry. They may be left out if
+	// the tile contains a seal.
 	Tile          []byte `protobuf:"bytes,4,opt,name=tile,proto3" json:"tile,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -706,8 +708,8 @@ func (*ExportPoint_Epoch) isExportPoint_Point() {}
 
 func (*ExportPoint_Timestamp) isExportPoint_Point() {}
 
-// The next piece of a file. A file may be empty, and pieces of different files may alternate. The last piece
-// belongs to MANIFEST, without which the bundle is incomplete.
+// The next chunk of a file. A file may be empty, and chunks of different files may alternate. The
+// last chunk belongs to MANIFEST, without which the bundle is incomplete.
 type ExportResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -760,17 +762,20 @@ func (x *ExportResponse) GetContent() []byte {
 	return nil
 }
 
-// Both fields are left out for the first cut of a backup.
+// Asks for the next increment (cut) of a backup. `cluster_id` and `from_epoch` are left out for the
+// first.
 type BackupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The backup so far is of this cluster.
+	// The id of the cluster that the existing backup belongs to.
 	ClusterId string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The backup so far ends with this epoch, and only later records are sent.
+	// The epoch with which the existing backup ends. Only later records are sent.
 	FromEpoch uint32 `protobuf:"varint,2,opt,name=from_epoch,json=fromEpoch,proto3" json:"from_epoch,omitempty"`
-	// A hint: send settings.json too. Callers up to 0.2.0 would refuse that file.
+	// Also send settings.json, which callers up to release 0.2.0 would refuse. A hint: older servers
+	// ignore it.
 	WithSettings bool `protobuf:"varint,1001,opt,name=with_settings,json=withSettings,proto3" json:"with_settings,omitempty"`
-	// A hint: the cut counts as stored only after ConfirmBackup. Without it, as for callers up to 0.4.0, it
-	// counts once it is sent.
+	// The caller will call ConfirmBackup, and the cut counts as stored only then. Without this field,
+	// as for callers up to release 0.4.0, the cut counts once it is sent. A hint: older servers
+	// ignore it.
 	WillConfirm   bool `protobuf:"varint,1002,opt,name=will_confirm,json=willConfirm,proto3" json:"will_confirm,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -918,7 +923,8 @@ func (*ConfirmBackupResponse) Descriptor() ([]byte, []int) {
 type ExportUnitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Unit  uint32                 `protobuf:"varint,1,opt,name=unit,proto3" json:"unit,omitempty"`
-	// What is needed, in a form that is internal to the servers. The last pieces have no path, and hold the answer.
+	// The request, in a form that is internal to the servers. The last chunks of the stream have no
+	// path, and hold the response.
 	Question      []byte `protobuf:"bytes,2,opt,name=question,proto3" json:"question,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1006,7 +1012,7 @@ func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
 
 type RotateKeysResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The first line of the secret file is generation 0.
+	// The key generation now in use. The first line of the secret file is generation 0.
 	Generation    uint32 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1156,7 +1162,7 @@ func (x *CosignRequest) GetHeads() []*LogHead {
 
 type CosignResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Each head has its cosignature, in order.
+	// One cosignature for each head, in the order of the request.
 	Cosignatures  []*Cosignature `protobuf:"bytes,1,rep,name=cosignatures,proto3" json:"cosignatures,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1201,12 +1207,12 @@ func (x *CosignResponse) GetCosignatures() []*Cosignature {
 
 type Cosignature struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The signature line of a note. Empty if this server has not reached that size, or has computed another
-	// root.
+	// The signature line for a C2SP signed note. Empty if this server's log has not reached the
+	// head's size, or has another root there.
 	Line string `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
-	// This server has computed another root, so one of the two servers is wrong.
+	// True if this server has computed another root, so one of the two servers is wrong.
 	Differs bool `protobuf:"varint,2,opt,name=differs,proto3" json:"differs,omitempty"`
-	// The key of the server that signed, as C2SP's vkey.
+	// The public key of the server that signed, as a C2SP vkey.
 	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
 	// If not 0, the server has already signed a larger tree of this size, and signs no smaller one. Any `line`
 	// belongs to that tree. Ask again with the latest head.
@@ -1275,7 +1281,7 @@ func (x *Cosignature) GetSignedSize() uint64 {
 
 type GetSealHeadsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The most urgent epoch comes first. The answer may leave out later ones.
+	// The epochs, the most urgent first. The response may leave out the less urgent ones.
 	Epochs        []uint32 `protobuf:"varint,1,rep,packed,name=epochs,proto3" json:"epochs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1320,11 +1326,11 @@ func (x *GetSealHeadsRequest) GetEpochs() []uint32 {
 
 type GetSealHeadsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Entries of the log of epochs, in which the head of a unit has the size 0 if it is not known.
+	// Entries of the log of epochs (log 0). In them, a unit's head has the size 0 if it is not known.
 	Entries [][]byte `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
-	// How many keys the log of each unit has had, from unit 1 on; 0 if that is not known.
+	// For each unit from 1 on, the number of keys that its log has had, or 0 if that is not known.
 	Generations []uint32 `protobuf:"varint,2,rep,packed,name=generations,proto3" json:"generations,omitempty"`
-	// One of this server's units has records that no seal covers.
+	// True if one of this server's units has records that no seal covers yet.
 	HasNews       bool `protobuf:"varint,3,opt,name=has_news,json=hasNews,proto3" json:"has_news,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -36,21 +36,24 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Serves the audit logs, with which auditors can check the books without trusting the servers.
-// docs/reference/audit-format.md specifies them. Log 0 records the epochs, and log n belongs to unit n. A
-// server that keeps no audit logs answers FAILED_PRECONDITION (`audit_off`). Unknown fields are handled as in
-// the service Ledger.
+// Serves the tamper-evident audit logs, with which auditors can check the books without trusting
+// the servers. docs/reference/audit-format.md specifies them. Log 0 records the epochs (numbered
+// consistent cuts through all units), and log n belongs to unit n. A server that keeps no audit
+// logs answers FAILED_PRECONDITION (`audit_off`). Unknown fields are handled as in the service
+// Ledger.
 //
-// Every server has log 0. One that is still catching up answers Seal, Export, Backup and RotateKeys with
-// UNAVAILABLE (`not_keeper`). The checkpoint of a unit that a server lacks is answered with UNAVAILABLE
-// (`no_copy`). The trailer `evenkeel-servers` then lists the servers to ask.
+// Every server has log 0. A server that is still catching up answers Seal, Export, Backup and
+// RotateKeys with UNAVAILABLE (`not_keeper`). A request for the checkpoint of a unit of which the
+// server has no replica fails with UNAVAILABLE (`no_copy`). The trailer `evenkeel-servers` then
+// lists the servers to ask.
 type AuditClient interface {
 	// Returns this server's latest checkpoint of a log, or NOT_FOUND (`no_checkpoint`) if there is none yet.
 	GetCheckpoint(ctx context.Context, in *GetCheckpointRequest, opts ...grpc.CallOption) (*GetCheckpointResponse, error)
 	// Returns the public keys that an auditor needs for a verification policy.
 	GetAuditKeys(ctx context.Context, in *GetAuditKeysRequest, opts ...grpc.CallOption) (*GetAuditKeysResponse, error)
-	// Seals a new epoch, and waits until this server has checkpoints of its logs that cover it, signed by two
-	// zones. Fails with UNAVAILABLE if that takes too long; what was sealed stays sealed.
+	// Seals a new epoch (records a consistent snapshot of all units' balances), and waits until this
+	// server has checkpoints of its logs that cover it, signed by two zones. Fails with UNAVAILABLE
+	// if that takes too long; what was sealed stays sealed.
 	Seal(ctx context.Context, in *SealRequest, opts ...grpc.CallOption) (*SealResponse, error)
 	// Streams the files of a bundle that auditors can verify offline. Without `to`, a new epoch is sealed
 	// first, so that the bundle includes everything acknowledged so far.
@@ -59,14 +62,14 @@ type AuditClient interface {
 	// another server), or NOT_FOUND: `no_seal` or `no_checkpoint` if none covers the time or epoch,
 	// `account_not_found`, `transfer_not_found` or `ledger_not_found`.
 	Export(ctx context.Context, in *ExportRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportResponse], error)
-	// Seals a new epoch, and streams the files of its cut for `evenkeel backup` (see docs/reference/storage-formats.md).
-	// Fails as Export does, and with INVALID_ARGUMENT (`backup_foreign`) if the existing backup belongs to
-	// another cluster.
+	// Seals a new epoch, and streams the files of that consistent cut for `evenkeel backup` (see
+	// docs/reference/storage-formats.md). Fails as Export does, and with INVALID_ARGUMENT
+	// (`backup_foreign`) if the existing backup belongs to another cluster.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportResponse], error)
-	// Tells the cluster that a cut is stored whole, so that its rows may be archived.
+	// Reports that a cut from Backup is stored completely, so that its rows may be archived.
 	ConfirmBackup(ctx context.Context, in *ConfirmBackupRequest, opts ...grpc.CallOption) (*ConfirmBackupResponse, error)
-	// Streams what another server needs of one unit for Export or Backup. Fails with UNAVAILABLE if this server has
-	// no replica of the unit.
+	// Streams the data of one unit that another server needs for Export or Backup. Fails with
+	// UNAVAILABLE if this server has no replica of the unit.
 	ExportUnit(ctx context.Context, in *ExportUnitRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportResponse], error)
 	// Switches all logs to the keys from the next line of the secret file, and returns once they are in use. If
 	// the call is interrupted, the next one completes it. Fails with FAILED_PRECONDITION, and changes nothing,
@@ -74,8 +77,9 @@ type AuditClient interface {
 	RotateKeys(ctx context.Context, in *RotateKeysRequest, opts ...grpc.CallOption) (*RotateKeysResponse, error)
 	// Signs each of the given log heads that matches what this server has computed from its own replica.
 	Cosign(ctx context.Context, in *CosignRequest, opts ...grpc.CallOption) (*CosignResponse, error)
-	// Tells another server the heads of the units' logs at the seals of some epochs, as far as this one knows
-	// them. A server that lacks units makes its log of epochs from the heads on which two zones agree.
+	// Returns to another server the heads of the units' logs at the seals of the given epochs, as far
+	// as this server knows them. A server without a replica of every unit builds its log of epochs
+	// from the heads on which two zones agree.
 	GetSealHeads(ctx context.Context, in *GetSealHeadsRequest, opts ...grpc.CallOption) (*GetSealHeadsResponse, error)
 	// Passes new checkpoints to this server for storage. Invalid ones are dropped.
 	KeepCheckpoints(ctx context.Context, in *KeepCheckpointsRequest, opts ...grpc.CallOption) (*KeepCheckpointsResponse, error)
@@ -230,21 +234,24 @@ func (c *auditClient) KeepCheckpoints(ctx context.Context, in *KeepCheckpointsRe
 // All implementations must embed UnimplementedAuditServer
 // for forward compatibility.
 //
-// Serves the audit logs, with which auditors can check the books without trusting the servers.
-// docs/reference/audit-format.md specifies them. Log 0 records the epochs, and log n belongs to unit n. A
-// server that keeps no audit logs answers FAILED_PRECONDITION (`audit_off`). Unknown fields are handled as in
-// the service Ledger.
+// Serves the tamper-evident audit logs, with which auditors can check the books without trusting
+// the servers. docs/reference/audit-format.md specifies them. Log 0 records the epochs (numbered
+// consistent cuts through all units), and log n belongs to unit n. A server that keeps no audit
+// logs answers FAILED_PRECONDITION (`audit_off`). Unknown fields are handled as in the service
+// Ledger.
 //
-// Every server has log 0. One that is still catching up answers Seal, Export, Backup and RotateKeys with
-// UNAVAILABLE (`not_keeper`). The checkpoint of a unit that a server lacks is answered with UNAVAILABLE
-// (`no_copy`). The trailer `evenkeel-servers` then lists the servers to ask.
+// Every server has log 0. A server that is still catching up answers Seal, Export, Backup and
+// RotateKeys with UNAVAILABLE (`not_keeper`). A request for the checkpoint of a unit of which the
+// server has no replica fails with UNAVAILABLE (`no_copy`). The trailer `evenkeel-servers` then
+// lists the servers to ask.
 type AuditServer interface {
 	// Returns this server's latest checkpoint of a log, or NOT_FOUND (`no_checkpoint`) if there is none yet.
 	GetCheckpoint(context.Context, *GetCheckpointRequest) (*GetCheckpointResponse, error)
 	// Returns the public keys that an auditor needs for a verification policy.
 	GetAuditKeys(context.Context, *GetAuditKeysRequest) (*GetAuditKeysResponse, error)
-	// Seals a new epoch, and waits until this server has checkpoints of its logs that cover it, signed by two
-	// zones. Fails with UNAVAILABLE if that takes too long; what was sealed stays sealed.
+	// Seals a new epoch (records a consistent snapshot of all units' balances), and waits until this
+	// server has checkpoints of its logs that cover it, signed by two zones. Fails with UNAVAILABLE
+	// if that takes too long; what was sealed stays sealed.
 	Seal(context.Context, *SealRequest) (*SealResponse, error)
 	// Streams the files of a bundle that auditors can verify offline. Without `to`, a new epoch is sealed
 	// first, so that the bundle includes everything acknowledged so far.
@@ -253,14 +260,14 @@ type AuditServer interface {
 	// another server), or NOT_FOUND: `no_seal` or `no_checkpoint` if none covers the time or epoch,
 	// `account_not_found`, `transfer_not_found` or `ledger_not_found`.
 	Export(*ExportRequest, grpc.ServerStreamingServer[ExportResponse]) error
-	// Seals a new epoch, and streams the files of its cut for `evenkeel backup` (see docs/reference/storage-formats.md).
-	// Fails as Export does, and with INVALID_ARGUMENT (`backup_foreign`) if the existing backup belongs to
-	// another cluster.
+	// Seals a new epoch, and streams the files of that consistent cut for `evenkeel backup` (see
+	// docs/reference/storage-formats.md). Fails as Export does, and with INVALID_ARGUMENT
+	// (`backup_foreign`) if the existing backup belongs to another cluster.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[ExportResponse]) error
-	// Tells the cluster that a cut is stored whole, so that its rows may be archived.
+	// Reports that a cut from Backup is stored completely, so that its rows may be archived.
 	ConfirmBackup(context.Context, *ConfirmBackupRequest) (*ConfirmBackupResponse, error)
-	// Streams what another server needs of one unit for Export or Backup. Fails with UNAVAILABLE if this server has
-	// no replica of the unit.
+	// Streams the data of one unit that another server needs for Export or Backup. Fails with
+	// UNAVAILABLE if this server has no replica of the unit.
 	ExportUnit(*ExportUnitRequest, grpc.ServerStreamingServer[ExportResponse]) error
 	// Switches all logs to the keys from the next line of the secret file, and returns once they are in use. If
 	// the call is interrupted, the next one completes it. Fails with FAILED_PRECONDITION, and changes nothing,
@@ -268,8 +275,9 @@ type AuditServer interface {
 	RotateKeys(context.Context, *RotateKeysRequest) (*RotateKeysResponse, error)
 	// Signs each of the given log heads that matches what this server has computed from its own replica.
 	Cosign(context.Context, *CosignRequest) (*CosignResponse, error)
-	// Tells another server the heads of the units' logs at the seals of some epochs, as far as this one knows
-	// them. A server that lacks units makes its log of epochs from the heads on which two zones agree.
+	// Returns to another server the heads of the units' logs at the seals of the given epochs, as far
+	// as this server knows them. A server without a replica of every unit builds its log of epochs
+	// from the heads on which two zones agree.
 	GetSealHeads(context.Context, *GetSealHeadsRequest) (*GetSealHeadsResponse, error)
 	// Passes new checkpoints to this server for storage. Invalid ones are dropped.
 	KeepCheckpoints(context.Context, *KeepCheckpointsRequest) (*KeepCheckpointsResponse, error)

@@ -26,26 +26,26 @@ type BankStatus int32
 
 const (
 	BankStatus_BANK_STATUS_UNSPECIFIED BankStatus = 0
-	// The call has only read.
+	// Success: the call only read, and changed nothing.
 	BankStatus_BANK_STATUS_OK BankStatus = 1
-	// This call has done it.
+	// Success: this call made the change.
 	BankStatus_BANK_STATUS_CREATED BankStatus = 2
-	// An earlier call has done it, and the response has that result.
+	// Success: an earlier call made the change, and the response has its result.
 	BankStatus_BANK_STATUS_EXISTS BankStatus = 3
-	// The ledger does not exist, or is no institution.
+	// The ledger does not exist, or is not an institution's.
 	BankStatus_BANK_STATUS_INSTITUTION_UNKNOWN BankStatus = 4
 	// The product has no terms yet.
 	BankStatus_BANK_STATUS_PRODUCT_UNKNOWN BankStatus = 5
 	// The borrower has no loan with that number.
 	BankStatus_BANK_STATUS_LOAN_UNKNOWN BankStatus = 6
-	// The borrower has a loan with other values.
+	// The borrower already has this loan, with other values.
 	BankStatus_BANK_STATUS_LOAN_DIFFERS BankStatus = 7
-	// The amount is more than the credit that is left, or an overdraft limit is below what is used. A refused
-	// draw needs a new id.
+	// The amount exceeds the remaining credit, or an overdraft limit is below the amount in use. A
+	// refused draw needs a new id.
 	BankStatus_BANK_STATUS_OVER_LIMIT BankStatus = 8
-	// The current account has too little. The order may keep its id.
+	// The current account has insufficient funds. The order may be sent again with the same id.
 	BankStatus_BANK_STATUS_INSUFFICIENT_FUNDS BankStatus = 9
-	// One of the loan's accounts is blocked.
+	// One of the loan's accounts is blocked (frozen).
 	BankStatus_BANK_STATUS_ACCOUNT_BLOCKED BankStatus = 10
 	// The loan has no repayment with that id.
 	BankStatus_BANK_STATUS_REPAYMENT_UNKNOWN BankStatus = 11
@@ -61,11 +61,12 @@ const (
 	BankStatus_BANK_STATUS_DAY_IN_FUTURE BankStatus = 16
 	// The day is not closed.
 	BankStatus_BANK_STATUS_DAY_NOT_CLOSED BankStatus = 17
-	// The open day has ended and must be closed first. The order may keep its id.
+	// The open business day has ended and must be closed first. The order may be sent again with the
+	// same id.
 	BankStatus_BANK_STATUS_DAY_STALE BankStatus = 18
 	// The ledger has no account with that id.
 	BankStatus_BANK_STATUS_ACCOUNT_UNKNOWN BankStatus = 19
-	// Another account has the name.
+	// Another account has that IBAN or account number.
 	BankStatus_BANK_STATUS_NAME_TAKEN BankStatus = 20
 	// A server of the cluster is too old for this. Upgrade all of them.
 	BankStatus_BANK_STATUS_RELEASE_TOO_OLD BankStatus = 21
@@ -75,13 +76,15 @@ const (
 	BankStatus_BANK_STATUS_SECOND_DRAW BankStatus = 23
 	// A loan of the borrower is past due or written off, so nothing can be drawn.
 	BankStatus_BANK_STATUS_IN_ARREARS BankStatus = 24
-	// The loan is written off, and takes only repayments.
+	// The loan is written off, and accepts only repayments.
 	BankStatus_BANK_STATUS_WRITTEN_OFF BankStatus = 25
 	// Nothing is owed on the loan, so it cannot be written off.
 	BankStatus_BANK_STATUS_NOTHING_OWED BankStatus = 26
-	// The id begins with a time from before the horizon, and the loan has no such order. Use a new id.
+	// The id begins with a time before the archive horizon, and the loan has no such order. Use a new
+	// id.
 	BankStatus_BANK_STATUS_ID_TOO_OLD BankStatus = 27
-	// The order was booked before the horizon, and is not booked again. Its receipt is archived.
+	// The order was booked before the archive horizon, and is not booked again. Its receipt is
+	// archived.
 	BankStatus_BANK_STATUS_ARCHIVED BankStatus = 28
 	// The customer has no deposit with that number.
 	BankStatus_BANK_STATUS_DEPOSIT_UNKNOWN BankStatus = 29
@@ -91,7 +94,7 @@ const (
 	BankStatus_BANK_STATUS_ACCOUNT_DIFFERS BankStatus = 31
 	// The day is closed, and its interest is not booked yet.
 	BankStatus_BANK_STATUS_DAY_NOT_WORKED BankStatus = 32
-	// The year was closed into another code, or together with a later year.
+	// The year was closed into another account code, or together with a later year.
 	BankStatus_BANK_STATUS_YEAR_CLOSED BankStatus = 33
 	// The loan is repaid, cancelled or not paid out.
 	BankStatus_BANK_STATUS_LOAN_ENDED BankStatus = 34
@@ -101,15 +104,16 @@ const (
 	BankStatus_BANK_STATUS_MORE_THAN_OWED BankStatus = 36
 	// The loan has no such order that can be undone.
 	BankStatus_BANK_STATUS_ORDER_UNKNOWN BankStatus = 37
-	// The institution's first day or time zone is fixed, and another one.
+	// The institution has another first day or time zone, which can no longer be changed.
 	BankStatus_BANK_STATUS_INSTITUTION_DIFFERS BankStatus = 38
-	// The terms do not fit those that the product has.
+	// The terms are incompatible with the product's existing terms.
 	BankStatus_BANK_STATUS_TERMS_DIFFER BankStatus = 39
 	// The terms are for a day that is closed.
 	BankStatus_BANK_STATUS_DAY_CLOSED BankStatus = 40
-	// The day has another total than the books give now. `evenkeel day check` may tell why.
+	// The day's recorded total differs from what the books add up to now. `evenkeel day check` may
+	// show why.
 	BankStatus_BANK_STATUS_TOTALS_DIFFER BankStatus = 41
-	// The refund is for more than is paid of the fees.
+	// The refund is for more than was paid of the fees.
 	BankStatus_BANK_STATUS_MORE_THAN_PAID BankStatus = 42
 	// The customer's current account is closed.
 	BankStatus_BANK_STATUS_ACCOUNT_CLOSED BankStatus = 43
@@ -297,7 +301,8 @@ const (
 	ReportKind_REPORT_KIND_UNSPECIFIED     ReportKind = 0
 	ReportKind_REPORT_KIND_BALANCE_SHEET   ReportKind = 1
 	ReportKind_REPORT_KIND_PROFIT_AND_LOSS ReportKind = 2
-	// It has up to 366 days, and is refused with `day_not_worked` until the last has its interest.
+	// The journal, of up to 366 days. Refused with `day_not_worked` until the last day's interest is
+	// booked.
 	ReportKind_REPORT_KIND_JOURNAL ReportKind = 3
 )
 
@@ -351,7 +356,8 @@ type OpenAccountRequest struct {
 	Customer string `protobuf:"bytes,2,opt,name=customer,proto3" json:"customer,omitempty"`
 	// An IBAN or account number, as in ClaimNameRequest. It may be left out.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// Opens the account again if CloseAccount has closed it. Without this, that is `account_closed`.
+	// Reopen the account if CloseAccount has closed it. Otherwise a closed account is refused with
+	// `account_closed`.
 	Reopen        bool `protobuf:"varint,4,opt,name=reopen,proto3" json:"reopen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -488,7 +494,8 @@ type CloseAccountRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Customer string                 `protobuf:"bytes,2,opt,name=customer,proto3" json:"customer,omitempty"`
-	// This account of the same ledger gets the money. Empty means the institution's cash.
+	// The account that receives the balance, in the same ledger. Empty means the institution's cash
+	// account.
 	To            string `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -552,7 +559,7 @@ type CloseAccountResponse struct {
 	AccountId string                 `protobuf:"bytes,3,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
 	// The business day of the closing.
 	Day string `protobuf:"bytes,4,opt,name=day,proto3" json:"day,omitempty"`
-	// The last interest of an overdraft, which was taken before the rest was paid out.
+	// The last interest of an overdraft, which was deducted before the rest was paid out.
 	Interest      string `protobuf:"bytes,5,opt,name=interest,proto3" json:"interest,omitempty"`
 	PaidOut       string `protobuf:"bytes,6,opt,name=paid_out,json=paidOut,proto3" json:"paid_out,omitempty"`
 	To            string `protobuf:"bytes,7,opt,name=to,proto3" json:"to,omitempty"`
@@ -695,17 +702,18 @@ type GetCustomerResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The current account.
+	// The id of the current account.
 	AccountId string `protobuf:"bytes,3,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
-	// Its posted credits less its posted debits, without an overdraft limit.
+	// The current account's posted credits less its posted debits, without an overdraft limit.
 	Balance string `protobuf:"bytes,4,opt,name=balance,proto3" json:"balance,omitempty"`
-	// Its balance and limit, less holds and blocked amounts, or 0 if that is negative, its debits are blocked or it is closed.
+	// The current account's balance and overdraft limit, less holds and blocked amounts. 0 if that is
+	// negative, or the account is closed or blocked for debits.
 	Available string `protobuf:"bytes,5,opt,name=available,proto3" json:"available,omitempty"`
-	// Ascending by number, with those that are closed.
+	// The customer's deposits, including closed ones, ascending by number.
 	Deposits []*DepositInfo `protobuf:"bytes,6,rep,name=deposits,proto3" json:"deposits,omitempty"`
-	// The current account is closed.
+	// True if the current account is closed.
 	Closed bool `protobuf:"varint,7,opt,name=closed,proto3" json:"closed,omitempty"`
-	// The current account may be overdrawn by this much.
+	// The amount by which the current account may be overdrawn.
 	OverdraftLimit string `protobuf:"bytes,8,opt,name=overdraft_limit,json=overdraftLimit,proto3" json:"overdraft_limit,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -801,11 +809,12 @@ type SetOverdraftRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Customer string                 `protobuf:"bytes,2,opt,name=customer,proto3" json:"customer,omitempty"`
-	// The account may be overdrawn by this much from now on.
+	// The amount by which the account may be overdrawn from now on.
 	Limit string `protobuf:"bytes,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// The loan product whose terms give the interest. The default is the account's, or else the institution's only one.
+	// The loan product whose terms determine the interest. The default is the account's product, or
+	// else the institution's only loan product.
 	Product uint32 `protobuf:"varint,4,opt,name=product,proto3" json:"product,omitempty"`
-	// With an id, a repeat changes nothing even after a later order. It may be left out.
+	// An optional idempotency key. With it, a repeat changes nothing even after a later SetOverdraft.
 	Id            string `protobuf:"bytes,5,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -876,7 +885,7 @@ func (x *SetOverdraftRequest) GetId() string {
 	return ""
 }
 
-// The account as it stands after the order.
+// The state of the account after the call.
 type SetOverdraftResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Status    BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
@@ -885,7 +894,8 @@ type SetOverdraftResponse struct {
 	Limit     string                 `protobuf:"bytes,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The customer's own money, which is negative while the account is overdrawn.
 	Balance string `protobuf:"bytes,5,opt,name=balance,proto3" json:"balance,omitempty"`
-	// 0 if no order has given the account a limit.
+	// The loan product that determines the interest. 0 if the account has never had an overdraft
+	// limit.
 	Product uint32 `protobuf:"varint,6,opt,name=product,proto3" json:"product,omitempty"`
 	// The interest of closed days that has not been taken from the account yet.
 	Interest      string `protobuf:"bytes,7,opt,name=interest,proto3" json:"interest,omitempty"`
@@ -975,17 +985,18 @@ func (x *SetOverdraftResponse) GetInterest() string {
 type GetStatementRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// Give either this or `name`.
+	// The account's id. Set either this or `name`.
 	AccountId string `protobuf:"bytes,2,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
 	// The account's IBAN or account number.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// The default is the start of the month of `to_day`.
+	// The first business day of the statement. The default is the start of the month of `to_day`.
 	FromDay string `protobuf:"bytes,4,opt,name=from_day,json=fromDay,proto3" json:"from_day,omitempty"`
-	// The default is today, which is also the latest.
+	// The last business day of the statement. The default is today, which is also the latest allowed.
 	ToDay string `protobuf:"bytes,5,opt,name=to_day,json=toDay,proto3" json:"to_day,omitempty"`
-	// At most 100 lines, which is also the default.
+	// The maximum number of lines in a page, up to 100, which is also the default.
 	Limit uint32 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	// The `next_page_token` of the page before. Send the `from_day` and `to_day` of that response with it.
+	// The previous page's `next_page_token`. Send the `from_day` and `to_day` of that response with
+	// it.
 	PageToken     string `protobuf:"bytes,7,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1070,7 +1081,7 @@ func (x *GetStatementRequest) GetPageToken() string {
 	return ""
 }
 
-// All fields but the lines are of the whole period, on every page.
+// One page of a statement. All fields except `lines` describe the whole period, on every page.
 type GetStatementResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Status    BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
@@ -1080,12 +1091,13 @@ type GetStatementResponse struct {
 	Name    string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	FromDay string `protobuf:"bytes,5,opt,name=from_day,json=fromDay,proto3" json:"from_day,omitempty"`
 	ToDay   string `protobuf:"bytes,6,opt,name=to_day,json=toDay,proto3" json:"to_day,omitempty"`
-	// The last day is closed, so nothing can be added.
+	// True if the last day is closed, so that the statement cannot change.
 	Final bool `protobuf:"varint,7,opt,name=final,proto3" json:"final,omitempty"`
-	// Credits are positive. An overdraft limit is not part of a balance.
+	// The balance at the start of the period. Credits are positive. An overdraft limit is not part of
+	// a balance.
 	OpeningBalance string `protobuf:"bytes,8,opt,name=opening_balance,json=openingBalance,proto3" json:"opening_balance,omitempty"`
 	ClosingBalance string `protobuf:"bytes,9,opt,name=closing_balance,json=closingBalance,proto3" json:"closing_balance,omitempty"`
-	// The available balance at the end, with the overdraft limit.
+	// The available balance at the end of the period, including the overdraft limit.
 	Available      string           `protobuf:"bytes,10,opt,name=available,proto3" json:"available,omitempty"`
 	OverdraftLimit string           `protobuf:"bytes,11,opt,name=overdraft_limit,json=overdraftLimit,proto3" json:"overdraft_limit,omitempty"`
 	Lines          []*StatementLine `protobuf:"bytes,12,rep,name=lines,proto3" json:"lines,omitempty"`
@@ -1220,23 +1232,25 @@ type StatementLine struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	BookingDay string                 `protobuf:"bytes,1,opt,name=booking_day,json=bookingDay,proto3" json:"booking_day,omitempty"`
 	ValueDay   string                 `protobuf:"bytes,2,opt,name=value_day,json=valueDay,proto3" json:"value_day,omitempty"`
-	// Credits are positive.
+	// The amount booked. Credits are positive.
 	Amount string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
 	// The balance after this line.
 	Balance    string `protobuf:"bytes,4,opt,name=balance,proto3" json:"balance,omitempty"`
 	TransferId string `protobuf:"bytes,5,opt,name=transfer_id,json=transferId,proto3" json:"transfer_id,omitempty"`
 	// The transfer's code.
 	Code uint32 `protobuf:"varint,6,opt,name=code,proto3" json:"code,omitempty"`
-	// The bank's words for one of its own bookings, such as `Interest, deposit 1`.
+	// The description of a booking that the bank made itself, such as `Interest, deposit 1`.
 	Description string `protobuf:"bytes,7,opt,name=description,proto3" json:"description,omitempty"`
-	// These two are from the note.
-	Reference  string `protobuf:"bytes,8,opt,name=reference,proto3" json:"reference,omitempty"`
+	// The reference from the transfer's note.
+	Reference string `protobuf:"bytes,8,opt,name=reference,proto3" json:"reference,omitempty"`
+	// The text from the transfer's note.
 	Text       string `protobuf:"bytes,9,opt,name=text,proto3" json:"text,omitempty"`
 	NoteErased bool   `protobuf:"varint,10,opt,name=note_erased,json=noteErased,proto3" json:"note_erased,omitempty"`
-	// The other party's name and account number, as far as they are known.
-	OtherName   string `protobuf:"bytes,11,opt,name=other_name,json=otherName,proto3" json:"other_name,omitempty"`
+	// The counterparty's name, if it is known.
+	OtherName string `protobuf:"bytes,11,opt,name=other_name,json=otherName,proto3" json:"other_name,omitempty"`
+	// The counterparty's account number, if it is known.
 	OtherNumber string `protobuf:"bytes,12,opt,name=other_number,json=otherNumber,proto3" json:"other_number,omitempty"`
-	// Empty unless the other account is a customer's.
+	// The id of the transfer's other account. Empty unless that is a customer's account.
 	OtherAccountId string `protobuf:"bytes,13,opt,name=other_account_id,json=otherAccountId,proto3" json:"other_account_id,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1366,21 +1380,21 @@ func (x *StatementLine) GetOtherAccountId() string {
 type OpenDepositRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// The customer must have a current account.
+	// The customer's party number. The customer must have a current account.
 	Customer string `protobuf:"bytes,2,opt,name=customer,proto3" json:"customer,omitempty"`
 	// The deposit's number, 1 to 999.
 	Deposit uint32 `protobuf:"varint,3,opt,name=deposit,proto3" json:"deposit,omitempty"`
 	Product uint32 `protobuf:"varint,4,opt,name=product,proto3" json:"product,omitempty"`
-	// This much is taken from the current account. A term deposit needs it.
+	// The amount to move in from the current account. Required for a term deposit.
 	Amount string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Makes it a term deposit, which is paid out or renewed on this day.
+	// The maturity day, on which the deposit is paid out or renewed. Setting it makes a term deposit.
 	Until string `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"`
 	// A fixed yearly rate, in place of the product's. Without it a term deposit keeps the rate of its first day.
 	Rate string `protobuf:"bytes,7,opt,name=rate,proto3" json:"rate,omitempty"`
-	// The term deposit follows its product's rates, as savings do.
+	// Let the term deposit follow its product's rates, as savings do.
 	Variable bool `protobuf:"varint,8,opt,name=variable,proto3" json:"variable,omitempty"`
-	// At each maturity the term begins again, at the product's rate of that day: with `all` that the deposit has, or
-	// with its `principal` alone. Empty means that it is paid out.
+	// What renews at each maturity, at the product's rate of that day: `all` of the balance, or its
+	// `principal` alone. Empty means that the deposit is paid out.
 	Renew         string `protobuf:"bytes,9,opt,name=renew,proto3" json:"renew,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1544,32 +1558,34 @@ type DepositInfo struct {
 	Number    uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
 	Product   uint32                 `protobuf:"varint,2,opt,name=product,proto3" json:"product,omitempty"`
 	AccountId string                 `protobuf:"bytes,3,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
-	// The first day that earns interest. An imported deposit has that of the other system.
+	// The first day that earns interest. For an imported deposit, its first day in the other system.
 	FirstDay string `protobuf:"bytes,4,opt,name=first_day,json=firstDay,proto3" json:"first_day,omitempty"`
-	// The day on which the running term ends. Empty for savings.
+	// The maturity day of the current term. Empty for savings.
 	Until string `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"`
 	// The yearly rate of the balance's tier.
 	Rate string `protobuf:"bytes,6,opt,name=rate,proto3" json:"rate,omitempty"`
-	// The rate does not follow the product's.
+	// True if the rate is fixed, and does not follow the product's.
 	Fixed   bool   `protobuf:"varint,7,opt,name=fixed,proto3" json:"fixed,omitempty"`
 	Balance string `protobuf:"bytes,8,opt,name=balance,proto3" json:"balance,omitempty"`
-	// This much can be taken out now. A running term deposit has 0.
+	// The amount that can be withdrawn now. 0 for a running term deposit.
 	Available string `protobuf:"bytes,9,opt,name=available,proto3" json:"available,omitempty"`
-	// The closed days that are not posted have earned this much, before tax.
+	// The interest of closed days that is not posted yet, before tax.
 	Accrued string `protobuf:"bytes,10,opt,name=accrued,proto3" json:"accrued,omitempty"`
-	// Empty once nothing more will be posted.
+	// The day of the next interest posting. Empty once nothing more will be posted.
 	NextPostingDay string `protobuf:"bytes,11,opt,name=next_posting_day,json=nextPostingDay,proto3" json:"next_posting_day,omitempty"`
-	// Set once the deposit is closed.
+	// How the deposit was closed. Not set while it is open.
 	Ending *DepositEnding `protobuf:"bytes,12,opt,name=ending,proto3" json:"ending,omitempty"`
-	// `all`, `principal`, or empty for a deposit that does not renew.
+	// What renews at maturity: `all` or `principal`. Empty for a deposit that does not renew.
 	Renew string `protobuf:"bytes,13,opt,name=renew,proto3" json:"renew,omitempty"`
-	// The running term began on this day by a renewal. Empty in the first term.
+	// The day on which a renewal began the current term. Empty in the first term.
 	RenewedDay string `protobuf:"bytes,14,opt,name=renewed_day,json=renewedDay,proto3" json:"renewed_day,omitempty"`
-	// Closing that term costs no penalty up to and including this day.
+	// The last day of the grace period after a renewal. Closing up to and including this day costs no
+	// penalty.
 	GraceUntil string `protobuf:"bytes,15,opt,name=grace_until,json=graceUntil,proto3" json:"grace_until,omitempty"`
 	// What closing on the open day would book. Not set once the deposit is closed, or while a block or hold would refuse that.
 	Closing *DepositClosing `protobuf:"bytes,16,opt,name=closing,proto3" json:"closing,omitempty"`
-	// Its opening or import was refused or broke off. A repeat completes it.
+	// True if the deposit's opening or import was refused or interrupted. Repeating that call
+	// completes it.
 	Unopened      bool `protobuf:"varint,17,opt,name=unopened,proto3" json:"unopened,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1727,11 +1743,13 @@ func (x *DepositInfo) GetUnopened() bool {
 type DepositClosing struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Day   string                 `protobuf:"bytes,1,opt,name=day,proto3" json:"day,omitempty"`
-	// The interest that is yet to be posted, and the tax on it.
+	// The interest that is yet to be posted.
 	Interest string `protobuf:"bytes,2,opt,name=interest,proto3" json:"interest,omitempty"`
-	Tax      string `protobuf:"bytes,3,opt,name=tax,proto3" json:"tax,omitempty"`
-	Penalty  string `protobuf:"bytes,4,opt,name=penalty,proto3" json:"penalty,omitempty"`
-	// This much goes to the current account, beside interest that the deposit pays there anyway.
+	// The tax on `interest`.
+	Tax     string `protobuf:"bytes,3,opt,name=tax,proto3" json:"tax,omitempty"`
+	Penalty string `protobuf:"bytes,4,opt,name=penalty,proto3" json:"penalty,omitempty"`
+	// The amount that goes to the current account, apart from interest that the deposit pays there
+	// anyway.
 	PaidOut       string `protobuf:"bytes,5,opt,name=paid_out,json=paidOut,proto3" json:"paid_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1807,7 +1825,7 @@ type DepositEnding struct {
 	// The business day on which the deposit was closed.
 	Day     string `protobuf:"bytes,1,opt,name=day,proto3" json:"day,omitempty"`
 	Penalty string `protobuf:"bytes,2,opt,name=penalty,proto3" json:"penalty,omitempty"`
-	// This much went to the current account then.
+	// The amount that went to the current account at the closing.
 	PaidOut       string `protobuf:"bytes,3,opt,name=paid_out,json=paidOut,proto3" json:"paid_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1929,7 +1947,7 @@ type GetDepositResponse struct {
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Deposit *DepositInfo           `protobuf:"bytes,3,opt,name=deposit,proto3" json:"deposit,omitempty"`
-	// Ascending by day, without the periods that earned nothing.
+	// The interest postings, ascending by day, without the periods that earned nothing.
 	Postings      []*InterestPosting `protobuf:"bytes,4,rep,name=postings,proto3" json:"postings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2068,7 +2086,8 @@ type CloseDepositRequest struct {
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Customer string                 `protobuf:"bytes,2,opt,name=customer,proto3" json:"customer,omitempty"`
 	Deposit  uint32                 `protobuf:"varint,3,opt,name=deposit,proto3" json:"deposit,omitempty"`
-	// This much goes to the fee income. Empty means what the product's rule gives, and without a rule none.
+	// The penalty, which is booked as fee income. Empty means the penalty by the product's rule, or
+	// none without a rule.
 	Penalty       string `protobuf:"bytes,4,opt,name=penalty,proto3" json:"penalty,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2192,7 +2211,7 @@ func (x *CloseDepositResponse) GetEnding() *DepositEnding {
 	return nil
 }
 
-// The fields are those of CloseDeposit.
+// The fields are the same as in CloseDepositRequest.
 type PreviewCloseDepositRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ledger        uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
@@ -2265,7 +2284,7 @@ type PreviewCloseDepositResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// A deposit that is closed has the figures of its ending.
+	// What closing would book. For a deposit that is already closed, the amounts of that closing.
 	Closing       *DepositClosing `protobuf:"bytes,3,opt,name=closing,proto3" json:"closing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2326,16 +2345,16 @@ type OpenLoanRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
-	// 0 to 999. An instalment loan needs a number from 1 on.
+	// The loan's number, 0 to 999. An instalment loan needs a number from 1 on.
 	Loan    uint32 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Product uint32 `protobuf:"varint,4,opt,name=product,proto3" json:"product,omitempty"`
-	// How much principal the borrower may owe. Only for a credit line.
+	// The credit limit: how much principal the borrower may owe. Only for a credit line.
 	Limit string `protobuf:"bytes,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	// A yearly rate on top of the product's, such as `1.5%` or `-0.2%`. Empty means none.
 	Margin string `protobuf:"bytes,6,opt,name=margin,proto3" json:"margin,omitempty"`
 	// The day of the month on which interest is charged, 1 to 31. The default is 1. Only for a credit line.
 	DueDay uint32 `protobuf:"varint,7,opt,name=due_day,json=dueDay,proto3" json:"due_day,omitempty"`
-	// Makes it an instalment loan.
+	// The repayment terms. Setting them makes an instalment loan.
 	Schedule *ScheduleTerms `protobuf:"bytes,8,opt,name=schedule,proto3" json:"schedule,omitempty"`
 	// A fixed yearly rate, in place of the product's and a margin. Only for an instalment loan.
 	Rate          string `protobuf:"bytes,9,opt,name=rate,proto3" json:"rate,omitempty"`
@@ -2436,27 +2455,28 @@ func (x *OpenLoanRequest) GetRate() string {
 	return ""
 }
 
-// Says how an instalment loan is paid back.
+// The repayment terms of an instalment loan.
 type ScheduleTerms struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One draw pays out this much at most.
+	// The maximum amount of the loan's single draw.
 	Principal string `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	// Due days are counted from this day. In OpenLoan the default is the day of opening.
+	// The day from which due days are counted. In OpenLoan the default is the day of opening.
 	StartDay string `protobuf:"bytes,2,opt,name=start_day,json=startDay,proto3" json:"start_day,omitempty"`
 	// The number of instalments, 1 to 600.
 	Count uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	// The time between instalments in months or days, such as `1m` or `14d`.
 	Every string `protobuf:"bytes,4,opt,name=every,proto3" json:"every,omitempty"`
-	// The instalments have equal principal. Otherwise they are equal.
+	// True for instalments with equal principal, false for equal instalments (an annuity).
 	EqualPrincipal bool `protobuf:"varint,5,opt,name=equal_principal,json=equalPrincipal,proto3" json:"equal_principal,omitempty"`
-	// So many of the first instalments have no principal.
+	// The number of initial instalments that consist of interest only.
 	InterestOnly uint32 `protobuf:"varint,6,opt,name=interest_only,json=interestOnly,proto3" json:"interest_only,omitempty"`
-	// This much principal is due with the last instalment, on top of it. Empty means none.
+	// The balloon: principal that is due with the last instalment, on top of it. Empty means none.
 	Balloon string `protobuf:"bytes,7,opt,name=balloon,proto3" json:"balloon,omitempty"`
-	// The instalment is that of a loan with so many periods, and the rest is a balloon. 0 means `count`.
+	// The number of periods over which the instalment is sized (amortized). The principal left after
+	// `count` instalments is a balloon. 0 means `count`.
 	SizedOver uint32 `protobuf:"varint,8,opt,name=sized_over,json=sizedOver,proto3" json:"sized_over,omitempty"`
-	// The first instalment is due on this day, and later ones are counted from it. The default is one period after
-	// the start.
+	// The due day of the first instalment, from which later ones are counted. The default is one
+	// period after the start.
 	FirstDueDay   string `protobuf:"bytes,9,opt,name=first_due_day,json=firstDueDay,proto3" json:"first_due_day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2559,7 +2579,7 @@ type OpenLoanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the loan was opened.
 	Day           string        `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	Accounts      *LoanAccounts `protobuf:"bytes,4,opt,name=accounts,proto3" json:"accounts,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2706,7 +2726,8 @@ type GetLoanRequest struct {
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
-	// The day of the `schedule`, past or future. The default is the open day. Only for an instalment loan.
+	// The day, past or future, as of which `schedule` is returned. The default is the open business
+	// day. Only for an instalment loan.
 	Day           string `protobuf:"bytes,4,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2774,7 +2795,7 @@ type GetLoanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// This is as of the open day.
+	// The loan as of the open business day.
 	Loan *LoanInfo `protobuf:"bytes,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	// Set for an instalment loan.
 	Schedule      *LoanSchedule `protobuf:"bytes,4,opt,name=schedule,proto3" json:"schedule,omitempty"`
@@ -2843,9 +2864,9 @@ func (x *GetLoanResponse) GetSchedule() *LoanSchedule {
 type LoanInfo struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Product uint32                 `protobuf:"varint,1,opt,name=product,proto3" json:"product,omitempty"`
-	// Empty if the rate is fixed.
+	// The yearly rate on top of the product's. Empty if the rate is fixed.
 	Margin string `protobuf:"bytes,2,opt,name=margin,proto3" json:"margin,omitempty"`
-	// 0 for an instalment loan.
+	// The day of the month on which a credit line's interest is charged. 0 for an instalment loan.
 	DueDay   uint32 `protobuf:"varint,3,opt,name=due_day,json=dueDay,proto3" json:"due_day,omitempty"`
 	FirstDay string `protobuf:"bytes,4,opt,name=first_day,json=firstDay,proto3" json:"first_day,omitempty"`
 	// The product's terms on the open day.
@@ -2867,19 +2888,19 @@ type LoanInfo struct {
 	// The balance of the borrower's current account, without an overdraft limit.
 	Current  string        `protobuf:"bytes,15,opt,name=current,proto3" json:"current,omitempty"`
 	Accounts *LoanAccounts `protobuf:"bytes,16,opt,name=accounts,proto3" json:"accounts,omitempty"`
-	// This much is drawn beyond the limit, after a lower limit or a reversal.
+	// The amount drawn beyond the limit, after a lower limit or a reversal.
 	OverLimit string `protobuf:"bytes,17,opt,name=over_limit,json=overLimit,proto3" json:"over_limit,omitempty"`
 	Number    uint32 `protobuf:"varint,18,opt,name=number,proto3" json:"number,omitempty"`
 	// Set for an instalment loan.
 	ScheduleTerms *ScheduleTerms `protobuf:"bytes,19,opt,name=schedule_terms,json=scheduleTerms,proto3" json:"schedule_terms,omitempty"`
-	// Empty if the loan follows its product's rate.
+	// The loan's fixed yearly rate. Empty if it follows its product's rate.
 	FixedRate string `protobuf:"bytes,20,opt,name=fixed_rate,json=fixedRate,proto3" json:"fixed_rate,omitempty"`
-	// Counted from the oldest due day whose amount is not paid.
+	// The number of days since the oldest due day whose amount is not paid.
 	DaysPastDue uint32 `protobuf:"varint,21,opt,name=days_past_due,json=daysPastDue,proto3" json:"days_past_due,omitempty"`
-	// This much interest and principal has fallen due and is not paid.
+	// The interest and principal that have fallen due and are not paid.
 	Due        string `protobuf:"bytes,22,opt,name=due,proto3" json:"due,omitempty"`
 	WrittenOff bool   `protobuf:"varint,23,opt,name=written_off,json=writtenOff,proto3" json:"written_off,omitempty"`
-	// This much of what was written off is not recovered. Empty unless the loan is written off.
+	// The written-off amount that is not recovered. Empty unless the loan is written off.
 	Claim         string `protobuf:"bytes,24,opt,name=claim,proto3" json:"claim,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3083,42 +3104,47 @@ func (x *LoanInfo) GetClaim() string {
 	return ""
 }
 
-// An instalment loan as it stands on a day, after that day's payments.
+// The state of an instalment loan on a day, after that day's payments.
 type LoanSchedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// From the write-off on, this is the day of the write-off, and all figures are from just before it.
+	// The day that the schedule describes. From a write-off on, it is the day of the write-off, and
+	// all amounts are from just before it.
 	Day string `protobuf:"bytes,1,opt,name=day,proto3" json:"day,omitempty"`
 	// The loan's yearly rate on that day.
 	Rate string `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`
-	// The loan keeps these four terms as its product had them at the opening.
+	// The day count, as in ProductTerms. The loan keeps `day_count`, `rounding`, `repayment` and
+	// `early` as its product had them at the opening.
 	DayCount  string   `protobuf:"bytes,3,opt,name=day_count,json=dayCount,proto3" json:"day_count,omitempty"`
 	Rounding  string   `protobuf:"bytes,4,opt,name=rounding,proto3" json:"rounding,omitempty"`
 	Repayment []string `protobuf:"bytes,5,rep,name=repayment,proto3" json:"repayment,omitempty"`
 	Early     string   `protobuf:"bytes,6,opt,name=early,proto3" json:"early,omitempty"`
-	// Empty until the loan is paid out. The instalments are then those of the whole principal.
+	// The day of the payout. Empty until the loan is paid out, and the instalments then assume the
+	// whole principal.
 	DrawnDay string `protobuf:"bytes,7,opt,name=drawn_day,json=drawnDay,proto3" json:"drawn_day,omitempty"`
-	// These suppose that what is overdue is paid on the day, and the rest when it is due.
+	// The instalments, assuming that what is overdue is paid on `day`, and the rest when it is due.
 	Instalments []*Instalment `protobuf:"bytes,8,rep,name=instalments,proto3" json:"instalments,omitempty"`
 	// The payments that are not reversed, ascending by day.
 	Payments []*LoanPayment `protobuf:"bytes,9,rep,name=payments,proto3" json:"payments,omitempty"`
 	// The principal that is owed, whether it is due or not.
 	Principal string `protobuf:"bytes,10,opt,name=principal,proto3" json:"principal,omitempty"`
-	// The instalments that have fallen due lack this much.
+	// The unpaid amount of the instalments that have fallen due.
 	Due         string `protobuf:"bytes,11,opt,name=due,proto3" json:"due,omitempty"`
 	DaysPastDue uint32 `protobuf:"varint,12,opt,name=days_past_due,json=daysPastDue,proto3" json:"days_past_due,omitempty"`
-	// This amount ends the loan on the day, with the late charges up to then if nothing else is paid.
+	// The amount that pays the loan off on `day`, including the late charges up to then if nothing
+	// else is paid.
 	PayOff string `protobuf:"bytes,13,opt,name=pay_off,json=payOff,proto3" json:"pay_off,omitempty"`
-	// Empty unless the loan was written off by the day asked for.
+	// The day of the write-off. Empty unless the loan was written off by the requested day.
 	WrittenOffDay string `protobuf:"bytes,14,opt,name=written_off_day,json=writtenOffDay,proto3" json:"written_off_day,omitempty"`
-	// All that the lender has done to the loan, in the order of booking.
+	// All changes that the lender has made to the loan, in the order of booking.
 	Changes []*LoanChange `protobuf:"bytes,15,rep,name=changes,proto3" json:"changes,omitempty"`
 	// Late fees and penalty interest so far, whether they are paid or not.
 	LateCharges string `protobuf:"bytes,16,opt,name=late_charges,json=lateCharges,proto3" json:"late_charges,omitempty"`
-	// This much of the interest and penalty that is owed is no income until it is paid.
+	// The owed interest and penalty interest in suspense (non-accrual), which is not income until it
+	// is paid.
 	Suspended string `protobuf:"bytes,17,opt,name=suspended,proto3" json:"suspended,omitempty"`
-	// Empty unless the loan is cancelled. It then has no instalments.
+	// The day of the cancellation, or empty. A cancelled loan has no instalments.
 	CancelledDay string `protobuf:"bytes,18,opt,name=cancelled_day,json=cancelledDay,proto3" json:"cancelled_day,omitempty"`
-	// All that were charged by the day, the oldest first.
+	// All fees that were charged by `day`, oldest first.
 	Fees          []*LoanFee `protobuf:"bytes,19,rep,name=fees,proto3" json:"fees,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3290,12 +3316,13 @@ func (x *LoanSchedule) GetFees() []*LoanFee {
 // A fee that was ordered or imported, an instalment's late fee, or the penalty interest of one period.
 type LoanFee struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `fee-1`, or with the due day `late-2026-02-01` or `penalty-2026-02-01`. Waive and RefundFee take it.
+	// The name by which Waive and RefundFee select the fee: `fee-1`, or with the due day
+	// `late-2026-02-01` or `penalty-2026-02-01`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// It was charged on this day, or began to run.
+	// The day on which the fee was charged, or the penalty interest began to run.
 	Day    string `protobuf:"bytes,2,opt,name=day,proto3" json:"day,omitempty"`
 	Amount string `protobuf:"bytes,3,opt,name=amount,proto3" json:"amount,omitempty"`
-	// This includes what was refunded.
+	// The amount paid, including what was refunded.
 	Paid          string `protobuf:"bytes,4,opt,name=paid,proto3" json:"paid,omitempty"`
 	Waived        string `protobuf:"bytes,5,opt,name=waived,proto3" json:"waived,omitempty"`
 	Refunded      string `protobuf:"bytes,6,opt,name=refunded,proto3" json:"refunded,omitempty"`
@@ -3377,16 +3404,16 @@ func (x *LoanFee) GetRefunded() string {
 
 type LoanChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id of the order. UndoOrder takes it.
+	// The id of the order that made the change, as UndoOrder takes it.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// `new terms`, `waiver`, `refund`, `backdated rate`, `write-off`, `cancellation` or `import`.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	// The day from which it counts.
+	// The day from which the change takes effect.
 	Day       string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	BookedDay string `protobuf:"bytes,4,opt,name=booked_day,json=bookedDay,proto3" json:"booked_day,omitempty"`
-	// What it is, in words for people.
+	// A description of the change, for people.
 	Description string `protobuf:"bytes,5,opt,name=description,proto3" json:"description,omitempty"`
-	// This much was waived, refunded, written off or imported. Empty for other kinds.
+	// The amount that was waived, refunded, written off or imported. Empty for other kinds.
 	Amount string `protobuf:"bytes,6,opt,name=amount,proto3" json:"amount,omitempty"`
 	// Set for new terms.
 	Terms *NewLoanTerms `protobuf:"bytes,7,opt,name=terms,proto3" json:"terms,omitempty"`
@@ -3490,28 +3517,31 @@ func (x *LoanChange) GetUndone() bool {
 	return false
 }
 
-// What is left out stays as it is.
+// Changes to an instalment loan's terms. A field that is left out changes nothing.
 type NewLoanTerms struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The terms hold from this day, which may be past or future. The default is the open day.
+	// The day from which the terms apply, past or future. The default is the open business day.
 	FromDay string `protobuf:"bytes,1,opt,name=from_day,json=fromDay,proto3" json:"from_day,omitempty"`
 	// A fixed yearly rate.
 	Rate string `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`
-	// The loan follows its product's rate, with this margin.
+	// The margin with which the loan follows its product's rate.
 	Margin string `protobuf:"bytes,3,opt,name=margin,proto3" json:"margin,omitempty"`
-	// So many instalments are left, 1 to 600.
+	// The number of remaining instalments, 1 to 600.
 	Count uint32 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
-	// The next instalment is due on this day, and later ones are counted from it.
+	// The due day of the next instalment, from which later ones are counted.
 	NextDueDay string `protobuf:"bytes,5,opt,name=next_due_day,json=nextDueDay,proto3" json:"next_due_day,omitempty"`
-	// So many due days are skipped, 1 to 120, and all coming instalments move by as many periods.
+	// A payment holiday: the number of due days to skip, 1 to 120. All coming instalments move by as
+	// many periods.
 	Holiday uint32 `protobuf:"varint,6,opt,name=holiday,proto3" json:"holiday,omitempty"`
-	// The periods of the holiday cost no interest.
+	// Charge no interest for the periods of the holiday.
 	WithoutInterest bool `protobuf:"varint,7,opt,name=without_interest,json=withoutInterest,proto3" json:"without_interest,omitempty"`
-	// The days up to and including this one cost no interest. The instalment keeps its size.
+	// The last day of an interest pause: the days up to and including it cost no interest. The
+	// instalment keeps its size.
 	PauseUntilDay string `protobuf:"bytes,8,opt,name=pause_until_day,json=pauseUntilDay,proto3" json:"pause_until_day,omitempty"`
-	// `capitalise` adds what is overdue to the principal. `spread` leaves its interest as interest.
+	// How to defer what is overdue: `capitalise` adds it to the principal, and `spread` does so too
+	// but leaves overdue interest as interest.
 	Arrears string `protobuf:"bytes,9,opt,name=arrears,proto3" json:"arrears,omitempty"`
-	// What is paid ahead lowers all coming instalments, and the loan keeps its whole term.
+	// Use what is paid ahead to lower all coming instalments, so that the loan keeps its whole term.
 	LowerInstalment bool `protobuf:"varint,10,opt,name=lower_instalment,json=lowerInstalment,proto3" json:"lower_instalment,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -3619,11 +3649,11 @@ func (x *NewLoanTerms) GetLowerInstalment() bool {
 
 type Instalment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The day on which it is due.
+	// The day on which the instalment is due.
 	Due       string `protobuf:"bytes,1,opt,name=due,proto3" json:"due,omitempty"`
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
 	Interest  string `protobuf:"bytes,3,opt,name=interest,proto3" json:"interest,omitempty"`
-	// This much of the two together is paid. Empty in PreviewSchedule.
+	// The amount paid of principal and interest together. Empty in PreviewSchedule.
 	Paid          string `protobuf:"bytes,4,opt,name=paid,proto3" json:"paid,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3689,11 +3719,11 @@ func (x *Instalment) GetPaid() string {
 
 type LoanPayment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// ReverseRepayment takes this id.
+	// The payment's id, as ReverseRepayment takes it.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// `repayment`, `paid-in repayment`, or `collection` by the day's work.
+	// `repayment`, `paid-in repayment`, or `collection` by end-of-day processing.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	// The day from which it counts.
+	// The payment's value day, from which it counts.
 	Day string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	// The amount offered. What the loan did not need has stayed on the current account.
 	Amount        string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
@@ -3787,9 +3817,9 @@ type ListLoansRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
-	// At most 100, which is also the default.
+	// The maximum number of loans in a page, up to 100, which is also the default.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// The `next_page_token` of the page before.
+	// The previous page's `next_page_token`, or empty for the first page.
 	PageToken     string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3924,17 +3954,19 @@ func (x *ListLoansResponse) GetNextPageToken() string {
 
 type PreviewScheduleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// It needs a `start_day`.
+	// The repayment terms. `start_day` is required.
 	Schedule *ScheduleTerms `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"`
 	// The yearly rate, such as `12%`.
 	Rate string `protobuf:"bytes,3,opt,name=rate,proto3" json:"rate,omitempty"`
-	// As in ProductTerms.
+	// The day count, as in ProductTerms.
 	DayCount string `protobuf:"bytes,4,opt,name=day_count,json=dayCount,proto3" json:"day_count,omitempty"`
-	// As in ProductTerms. The default is `even`.
+	// The rounding, as in ProductTerms. The default is `even`.
 	Rounding string `protobuf:"bytes,5,opt,name=rounding,proto3" json:"rounding,omitempty"`
-	// The borrower pays these fees at the payout, with each instalment, and with the last one. Empty means none.
-	Fee           string `protobuf:"bytes,6,opt,name=fee,proto3" json:"fee,omitempty"`
+	// The fee that the borrower pays at the payout. Empty means none.
+	Fee string `protobuf:"bytes,6,opt,name=fee,proto3" json:"fee,omitempty"`
+	// The fee that the borrower pays with each instalment. Empty means none.
 	InstalmentFee string `protobuf:"bytes,7,opt,name=instalment_fee,json=instalmentFee,proto3" json:"instalment_fee,omitempty"`
+	// The fee that the borrower pays with the last instalment. Empty means none.
 	FinalFee      string `protobuf:"bytes,8,opt,name=final_fee,json=finalFee,proto3" json:"final_fee,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4026,7 +4058,8 @@ type PreviewScheduleResponse struct {
 	Schedule []*Instalment          `protobuf:"bytes,3,rep,name=schedule,proto3" json:"schedule,omitempty"`
 	// The interest of all instalments. With `fees` it is the loan's total cost.
 	Interest string `protobuf:"bytes,4,opt,name=interest,proto3" json:"interest,omitempty"`
-	// At this rate, compounded yearly, the instalments and fees are worth the principal.
+	// The effective yearly rate (APR): discounted at this rate, compounded yearly, the instalments
+	// and fees equal the principal.
 	EffectiveRate string `protobuf:"bytes,5,opt,name=effective_rate,json=effectiveRate,proto3" json:"effective_rate,omitempty"`
 	Fees          string `protobuf:"bytes,6,opt,name=fees,proto3" json:"fees,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4186,7 +4219,7 @@ type SetLimitResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the order was booked.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4250,7 +4283,8 @@ type DrawRequest struct {
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Amount   string                 `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
-	// It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+	// A note for the statement of the account that this order pays into or charges. The bank sets its
+	// `value_day`.
 	Note          *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4332,7 +4366,7 @@ type DrawResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the order was booked.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4396,11 +4430,13 @@ type RepayRequest struct {
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Amount   string                 `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
-	// It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+	// A note for the statement of the account that this order pays into or charges. The bank sets its
+	// `value_day`.
 	Note *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
-	// The amount is first paid in from the institution's cash. Otherwise it must be on the current account.
+	// First pay the amount in from the institution's cash. Otherwise it must already be on the
+	// current account.
 	PayIn bool `protobuf:"varint,7,opt,name=pay_in,json=payIn,proto3" json:"pay_in,omitempty"`
-	// What is early lowers all coming instalments, and the loan keeps its whole term.
+	// Use what is paid early to lower all coming instalments, so that the loan keeps its whole term.
 	LowerInstalment bool `protobuf:"varint,8,opt,name=lower_instalment,json=lowerInstalment,proto3" json:"lower_instalment,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -4496,12 +4532,12 @@ type RepayResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the order was booked.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	PaidFees      string `protobuf:"bytes,4,opt,name=paid_fees,json=paidFees,proto3" json:"paid_fees,omitempty"`
 	PaidInterest  string `protobuf:"bytes,5,opt,name=paid_interest,json=paidInterest,proto3" json:"paid_interest,omitempty"`
 	PaidPrincipal string `protobuf:"bytes,6,opt,name=paid_principal,json=paidPrincipal,proto3" json:"paid_principal,omitempty"`
-	// This much went to the claim of a loan that is written off.
+	// The amount recovered on a loan that is written off.
 	Recovered     string `protobuf:"bytes,7,opt,name=recovered,proto3" json:"recovered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4591,11 +4627,12 @@ type ReverseRepaymentRequest struct {
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
-	// The id of this order.
+	// The id of this reversal.
 	Id string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	// The id of the repayment that has bounced.
 	RepaymentId string `protobuf:"bytes,5,opt,name=repayment_id,json=repaymentId,proto3" json:"repayment_id,omitempty"`
-	// It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+	// A note for the statement of the account that this order pays into or charges. The bank sets its
+	// `value_day`.
 	Note          *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4750,7 +4787,8 @@ type ChargeFeeRequest struct {
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Amount   string                 `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
-	// It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+	// A note for the statement of the account that this order pays into or charges. The bank sets its
+	// `value_day`.
 	Note          *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4832,7 +4870,7 @@ type ChargeFeeResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the order was booked.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4896,12 +4934,13 @@ type CorrectRequest struct {
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Amount   string                 `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
-	// It shows in the statement of the account that the order pays or charges. The bank sets its `value_day`.
+	// A note for the statement of the account that this order pays into or charges. The bank sets its
+	// `value_day`.
 	Note *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
-	// As in RepayRequest. Only for a repayment.
+	// First pay the amount in from the institution's cash, as in RepayRequest. Only for a repayment.
 	PayIn bool           `protobuf:"varint,7,opt,name=pay_in,json=payIn,proto3" json:"pay_in,omitempty"`
 	Kind  CorrectionKind `protobuf:"varint,8,opt,name=kind,proto3,enum=evenkeel.v1.CorrectionKind" json:"kind,omitempty"`
-	// The day on which it should have been booked.
+	// The day on which the draw or repayment should have been booked.
 	Day           string `protobuf:"bytes,9,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5004,7 +5043,7 @@ type CorrectResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The day from which it counts.
+	// The value day from which the correction counts.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5067,7 +5106,7 @@ type WriteOffRequest struct {
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
-	// It is kept with the order. The bank sets its `value_day`.
+	// A note that is stored with the order. The bank sets its `value_day`.
 	Note          *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5142,7 +5181,7 @@ type WriteOffResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the order was booked.
 	Day string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	// The principal, interest and fees that were written off.
 	Amount        string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
@@ -5215,7 +5254,7 @@ type ChangeLoanRequest struct {
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	Terms    *NewLoanTerms          `protobuf:"bytes,5,opt,name=terms,proto3" json:"terms,omitempty"`
-	// Its text is listed as the reason. The bank sets its `value_day`.
+	// A note whose text is listed as the reason for the change. The bank sets its `value_day`.
 	Note          *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5297,7 +5336,7 @@ type ChangeLoanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The day from which the terms hold.
+	// The day from which the new terms apply.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5360,7 +5399,8 @@ type PreviewChangeRequest struct {
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Terms    *NewLoanTerms          `protobuf:"bytes,4,opt,name=terms,proto3" json:"terms,omitempty"`
-	// A repayment of today, which is paid in. `terms` may then have `lower_instalment`, and nothing else.
+	// The amount of an early repayment to preview, as if it were paid in today. `terms` may then have
+	// `lower_instalment`, and nothing else.
 	Amount        string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5497,15 +5537,16 @@ type WaiveRequest struct {
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
-	// Give either this or `all`. A request with neither also waives all, but that form is deprecated.
+	// The amount to waive. Set either this or `all`. A request with neither also waives all, but that
+	// form is deprecated.
 	Amount string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Its text is the reason, and must be given. The bank sets its `value_day`.
+	// A note whose text is the reason for the waiver, and is required. The bank sets its `value_day`.
 	Note *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
-	// `fees`, with late fees and penalty interest, or `interest`.
+	// The debt to waive: `fees`, which includes late fees and penalty interest, or `interest`.
 	Debt string `protobuf:"bytes,7,opt,name=debt,proto3" json:"debt,omitempty"`
-	// Waives all that is owed of the debt.
+	// Waive all that is owed of `debt`.
 	All bool `protobuf:"varint,8,opt,name=all,proto3" json:"all,omitempty"`
-	// Only the fee of this name in an instalment loan's schedule is meant. It may be left out.
+	// Optional: waive only the fee with this name in an instalment loan's schedule.
 	Fee           string `protobuf:"bytes,9,opt,name=fee,proto3" json:"fee,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5608,7 +5649,7 @@ type WaiveResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the order was booked.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	Amount        string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5679,13 +5720,13 @@ type RefundFeeRequest struct {
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
-	// Give either this or `all`.
+	// The amount to refund. Set either this or `all`.
 	Amount string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
-	// Its text is the reason, and must be given. The bank sets its `value_day`.
+	// A note whose text is the reason for the refund, and is required. The bank sets its `value_day`.
 	Note *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
-	// Refunds all that is paid of the fees, and not refunded.
+	// Refund all that is paid of the fees, and not yet refunded.
 	All bool `protobuf:"varint,7,opt,name=all,proto3" json:"all,omitempty"`
-	// Only the fee of this name in an instalment loan's schedule is meant. It may be left out.
+	// Optional: refund only the fee with this name in an instalment loan's schedule.
 	Fee           string `protobuf:"bytes,8,opt,name=fee,proto3" json:"fee,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5781,7 +5822,7 @@ type RefundFeeResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the order was booked.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	Amount        string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5852,7 +5893,7 @@ type CancelLoanRequest struct {
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Id       string                 `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
-	// Its text is listed as the reason. The bank sets its `value_day`.
+	// A note whose text is listed as the reason for the cancellation. The bank sets its `value_day`.
 	Note          *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5927,7 +5968,7 @@ type CancelLoanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the order was booked.
 	Day           string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5989,11 +6030,11 @@ type UndoOrderRequest struct {
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
-	// The id of this order.
+	// The id of this undo request.
 	Id string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
-	// The id of the new terms, the waiver or the write-off. The default is the write-off.
+	// The id of the order to undo: new terms, a waiver or a write-off. The default is the write-off.
 	OrderId string `protobuf:"bytes,5,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
-	// It is kept with the order. The bank sets its `value_day`.
+	// A note that is stored with the order. The bank sets its `value_day`.
 	Note          *Note `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6132,14 +6173,15 @@ func (x *UndoOrderResponse) GetDay() string {
 	return ""
 }
 
-// The loan needs `count`, `instalment` or both.
+// A running instalment loan from another system. It needs `count`, `instalment` or both.
 type ImportLoanRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Ledger   uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Borrower string                 `protobuf:"bytes,2,opt,name=borrower,proto3" json:"borrower,omitempty"`
 	Loan     uint32                 `protobuf:"varint,3,opt,name=loan,proto3" json:"loan,omitempty"`
 	Product  uint32                 `protobuf:"varint,4,opt,name=product,proto3" json:"product,omitempty"`
-	// The debts are booked against an account with this code, which the chart must have and no product may use.
+	// The code of the contra account against which the debts are booked. The chart of accounts must
+	// have it, and no product may use it.
 	Against uint32 `protobuf:"varint,5,opt,name=against,proto3" json:"against,omitempty"`
 	// All principal that is left, whether it is overdue or not.
 	Principal string `protobuf:"bytes,6,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -6147,30 +6189,31 @@ type ImportLoanRequest struct {
 	Rate       string `protobuf:"bytes,7,opt,name=rate,proto3" json:"rate,omitempty"`
 	Margin     string `protobuf:"bytes,8,opt,name=margin,proto3" json:"margin,omitempty"`
 	NextDueDay string `protobuf:"bytes,9,opt,name=next_due_day,json=nextDueDay,proto3" json:"next_due_day,omitempty"`
-	// The day of the month on which instalments are due, if the month of `next_due_day` ends before it, or if the other
-	// system has moved that day by up to four days.
+	// The day of the month on which instalments are due. Needed if the month of `next_due_day` ends
+	// before that day, or if the other system has moved the due day by up to 4 days.
 	DueDay uint32 `protobuf:"varint,10,opt,name=due_day,json=dueDay,proto3" json:"due_day,omitempty"`
-	// As in ScheduleTerms. The default is `1m`.
+	// The time between instalments, as in ScheduleTerms. The default is `1m`.
 	Every string `protobuf:"bytes,11,opt,name=every,proto3" json:"every,omitempty"`
-	// So many instalments are yet to fall due.
+	// The number of instalments that have not fallen due yet.
 	Count uint32 `protobuf:"varint,12,opt,name=count,proto3" json:"count,omitempty"`
-	// The other system would collect this much on the next due day.
+	// The amount that the other system would collect on the next due day.
 	Instalment     string `protobuf:"bytes,13,opt,name=instalment,proto3" json:"instalment,omitempty"`
 	EqualPrincipal bool   `protobuf:"varint,14,opt,name=equal_principal,json=equalPrincipal,proto3" json:"equal_principal,omitempty"`
 	Balloon        string `protobuf:"bytes,15,opt,name=balloon,proto3" json:"balloon,omitempty"`
-	// The next instalment has the interest from this day on. The default is the due day before.
+	// The first day whose interest the next instalment includes. The default is the previous due day.
 	InterestFromDay string `protobuf:"bytes,16,opt,name=interest_from_day,json=interestFromDay,proto3" json:"interest_from_day,omitempty"`
-	// Instalments that have fallen due lack this much, of which `arrears_interest` is interest.
+	// The unpaid amount of the instalments that have fallen due, including `arrears_interest`.
 	Arrears         string `protobuf:"bytes,17,opt,name=arrears,proto3" json:"arrears,omitempty"`
 	ArrearsInterest string `protobuf:"bytes,18,opt,name=arrears_interest,json=arrearsInterest,proto3" json:"arrears_interest,omitempty"`
-	// The oldest of them fell due on this day.
+	// The due day of the oldest unpaid instalment.
 	ArrearsSinceDay string `protobuf:"bytes,19,opt,name=arrears_since_day,json=arrearsSinceDay,proto3" json:"arrears_since_day,omitempty"`
 	// The fees that are owed.
 	Fees string `protobuf:"bytes,20,opt,name=fees,proto3" json:"fees,omitempty"`
 	// Only check the loan, and book nothing.
 	DryRun bool `protobuf:"varint,21,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// The figures are those of this day's morning. If it is closed, the loan gets the interest and collections since.
-	// The default is the day that the `key` of ImportLoans has, or else the open day.
+	// The day at whose start the amounts are valid. If it is closed, the loan gets the interest and
+	// collections since then. The default is the day fixed by the `key` of ImportLoans, or else the
+	// open business day.
 	AsOfDay       string `protobuf:"bytes,22,opt,name=as_of_day,json=asOfDay,proto3" json:"as_of_day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6364,11 +6407,11 @@ type ImportLoanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// So many instalments are left. The next and the last have these sizes.
+	// The number of remaining instalments.
 	Count          uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	NextInstalment string `protobuf:"bytes,4,opt,name=next_instalment,json=nextInstalment,proto3" json:"next_instalment,omitempty"`
 	LastInstalment string `protobuf:"bytes,5,opt,name=last_instalment,json=lastInstalment,proto3" json:"last_instalment,omitempty"`
-	// The request's, unless that was moved off `due_day`.
+	// The next due day: the request's, unless the other system had moved that off `due_day`.
 	NextDueDay    string `protobuf:"bytes,6,opt,name=next_due_day,json=nextDueDay,proto3" json:"next_due_day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6451,8 +6494,9 @@ type ImportLoansRequest struct {
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	// 1 to 512 different loans. All have this `ledger`, and the same `against` and `dry_run`.
 	Loans []*ImportLoanRequest `protobuf:"bytes,2,rep,name=loans,proto3" json:"loans,omitempty"`
-	// Optional: any text that only this file of loans has, such as a hash. The first call that books with it fixes
-	// the day of the figures for all later ones, so an import can go on after that day has closed.
+	// Optional: any text that identifies this file of loans, such as its hash. The first call that
+	// books with it fixes the as-of day for all later calls, so that an import can continue after
+	// that day has closed.
 	Key           string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6513,7 +6557,7 @@ type ImportLoansResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `exists` if earlier calls have booked all loans.
 	Status BankStatus `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
-	// That of a loan's refusal begins with its place, such as `loans[3].`.
+	// For a refused loan, the message begins with its position, such as `loans[3].`.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// One for each of `loans`, in order.
 	Results       []*ImportLoanResponse `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
@@ -6577,11 +6621,15 @@ type ImportDepositsRequest struct {
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	// 1 to 512 different deposits.
 	Deposits []*ImportDepositRequest `protobuf:"bytes,2,rep,name=deposits,proto3" json:"deposits,omitempty"`
-	// These four are as in ImportLoan and ImportLoans.
-	Against       uint32 `protobuf:"varint,3,opt,name=against,proto3" json:"against,omitempty"`
-	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
-	AsOfDay       string `protobuf:"bytes,5,opt,name=as_of_day,json=asOfDay,proto3" json:"as_of_day,omitempty"`
-	DryRun        bool   `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The code of the contra account against which balances and accrued interest are booked, as in
+	// ImportLoanRequest.
+	Against uint32 `protobuf:"varint,3,opt,name=against,proto3" json:"against,omitempty"`
+	// Optional: any text that identifies this file of deposits, as in ImportLoansRequest.
+	Key string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	// The day at whose start the amounts are valid, as in ImportLoanRequest.
+	AsOfDay string `protobuf:"bytes,5,opt,name=as_of_day,json=asOfDay,proto3" json:"as_of_day,omitempty"`
+	// Only check the deposits, and book nothing.
+	DryRun        bool `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6660,22 +6708,23 @@ func (x *ImportDepositsRequest) GetDryRun() bool {
 
 type ImportDepositRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The customer gets a current account unless there is one.
+	// The customer's party number. A current account is opened unless the customer has one.
 	Customer string `protobuf:"bytes,1,opt,name=customer,proto3" json:"customer,omitempty"`
 	Deposit  uint32 `protobuf:"varint,2,opt,name=deposit,proto3" json:"deposit,omitempty"`
 	Product  uint32 `protobuf:"varint,3,opt,name=product,proto3" json:"product,omitempty"`
 	// The balance, with all interest that was posted to it.
 	Amount string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
-	// The first day of the term that is running, or of savings.
+	// The first day of the current term, or of a savings account.
 	StartDay string `protobuf:"bytes,5,opt,name=start_day,json=startDay,proto3" json:"start_day,omitempty"`
-	// These four are as in OpenDeposit, but a term deposit needs `rate` or `variable`.
+	// The maturity day of a term deposit. `until`, `rate`, `variable` and `renew` are as in
+	// OpenDepositRequest, except that a term deposit needs `rate` or `variable`.
 	Until    string `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"`
 	Rate     string `protobuf:"bytes,7,opt,name=rate,proto3" json:"rate,omitempty"`
 	Variable bool   `protobuf:"varint,8,opt,name=variable,proto3" json:"variable,omitempty"`
 	Renew    string `protobuf:"bytes,9,opt,name=renew,proto3" json:"renew,omitempty"`
-	// This interest is earned and not posted, before tax.
+	// The interest that is earned and not posted, before tax.
 	Accrued string `protobuf:"bytes,10,opt,name=accrued,proto3" json:"accrued,omitempty"`
-	// The term began with this part of `amount`. The default is all of it.
+	// The part of `amount` with which the current term began. The default is all of it.
 	Principal     string `protobuf:"bytes,11,opt,name=principal,proto3" json:"principal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6792,7 +6841,7 @@ type ImportDepositsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `exists` if earlier calls have booked all deposits.
 	Status BankStatus `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
-	// That of a deposit's refusal begins with its place, such as `deposits[3].`.
+	// For a refused deposit, the message begins with its position, such as `deposits[3].`.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// One for each of `deposits`, in order.
 	Results       []*ImportDepositResponse `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
@@ -6905,11 +6954,12 @@ func (x *ImportDepositResponse) GetAccountId() string {
 
 type OpenInstitutionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The same as in the file.
+	// The ledger's number, which must be the same as in `file`.
 	Ledger uint32 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	// The institution's file, as JSON text of up to 4 MiB. It may begin with a byte order mark.
 	File string `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
-	// Terms may give a loan product another rate from a closed day. The call then books the differences.
+	// Allow terms that change a loan product's rate from a closed day on. The call then books the
+	// differences.
 	Backdate      bool `protobuf:"varint,3,opt,name=backdate,proto3" json:"backdate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6972,21 +7022,26 @@ type OpenInstitutionResponse struct {
 	Message     string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Institution *InstitutionInfo       `protobuf:"bytes,3,opt,name=institution,proto3" json:"institution,omitempty"`
 	AddedTerms  uint32                 `protobuf:"varint,4,opt,name=added_terms,json=addedTerms,proto3" json:"added_terms,omitempty"`
-	// So many codes of the chart were added or corrected.
+	// The number of account codes that were added to the chart of accounts, or corrected.
 	ChartedCodes uint32 `protobuf:"varint,5,opt,name=charted_codes,json=chartedCodes,proto3" json:"charted_codes,omitempty"`
-	// The difference of a backdated rate was booked for so many loans, and refused for so many. The first of those is named.
+	// The number of loans for which the difference of a backdated rate was booked.
 	RepricedLoans uint32 `protobuf:"varint,6,opt,name=repriced_loans,json=repricedLoans,proto3" json:"repriced_loans,omitempty"`
-	RefusedLoans  uint32 `protobuf:"varint,7,opt,name=refused_loans,json=refusedLoans,proto3" json:"refused_loans,omitempty"`
-	FirstRefusal  string `protobuf:"bytes,8,opt,name=first_refusal,json=firstRefusal,proto3" json:"first_refusal,omitempty"`
-	// This call has opened the institution. The status is also `created` if it has only added to one.
+	// The number of loans for which booking the difference of a backdated rate was refused.
+	RefusedLoans uint32 `protobuf:"varint,7,opt,name=refused_loans,json=refusedLoans,proto3" json:"refused_loans,omitempty"`
+	// A description of the first refusal among `refused_loans`.
+	FirstRefusal string `protobuf:"bytes,8,opt,name=first_refusal,json=firstRefusal,proto3" json:"first_refusal,omitempty"`
+	// True if this call has opened the institution. The status is also `created` if the call has only
+	// added to one.
 	Opened bool `protobuf:"varint,9,opt,name=opened,proto3" json:"opened,omitempty"`
-	// The call has corrected these fields of the file: `firstDay`, `timeZone` or both.
+	// The fields of the file that the call has corrected: `firstDay`, `timeZone` or both.
 	Corrected []string `protobuf:"bytes,10,rep,name=corrected,proto3" json:"corrected,omitempty"`
-	// The first day of these was closed during the call, so they hold from the next one that was open.
+	// Added terms whose first day was closed during the call. They apply from the next day that was
+	// open.
 	LateTerms []*ProductTerms `protobuf:"bytes,11,rep,name=late_terms,json=lateTerms,proto3" json:"late_terms,omitempty"`
-	// These terms are yet to begin, and stay in force although the file leaves them out.
+	// Future terms that the file leaves out. They stay in force.
 	UnlistedTerms []*ProductTerms `protobuf:"bytes,12,rep,name=unlisted_terms,json=unlistedTerms,proto3" json:"unlisted_terms,omitempty"`
-	// What this call has changed in products and codes. A field that new terms leave out keeps its value.
+	// What this call has changed in products and account codes. A field that new terms leave out
+	// keeps its value.
 	Changes       []*FieldChange `protobuf:"bytes,13,rep,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7115,11 +7170,13 @@ func (x *OpenInstitutionResponse) GetChanges() []*FieldChange {
 
 type FieldChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Either a product and the day from which it has the new value, or a code of the chart.
+	// The changed product, which has the new value from `from_day` on. A change to the chart of
+	// accounts has `code` instead.
 	Product uint32 `protobuf:"varint,1,opt,name=product,proto3" json:"product,omitempty"`
 	FromDay string `protobuf:"bytes,2,opt,name=from_day,json=fromDay,proto3" json:"from_day,omitempty"`
 	Code    uint32 `protobuf:"varint,3,opt,name=code,proto3" json:"code,omitempty"`
-	// The field and its values are written as in the file: a text as it is, and anything else as JSON.
+	// The field's name. The name and the values `was` and `now` are written as in the institution's
+	// file: a string as it is, and anything else as JSON.
 	Field         string `protobuf:"bytes,4,opt,name=field,proto3" json:"field,omitempty"`
 	Was           string `protobuf:"bytes,5,opt,name=was,proto3" json:"was,omitempty"`
 	Now           string `protobuf:"bytes,6,opt,name=now,proto3" json:"now,omitempty"`
@@ -7202,7 +7259,7 @@ func (x *FieldChange) GetNow() string {
 type WorkDaysRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// Work on at most so many days, up to 100, which is also the default.
+	// The maximum number of days to process, up to 100, which is also the default.
 	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7256,9 +7313,10 @@ type WorkDaysResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The days that this call has finished, ascending. Another runner may have booked a part of them.
+	// The days that this call has finished, ascending. A concurrent run may have booked a part of
+	// them.
 	Days []*WorkedDay `protobuf:"bytes,3,rep,name=days,proto3" json:"days,omitempty"`
-	// So many closed days are left.
+	// The number of closed days that are still to be processed.
 	UnworkedDays  uint32 `protobuf:"varint,4,opt,name=unworked_days,json=unworkedDays,proto3" json:"unworked_days,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7329,13 +7387,16 @@ type WorkedDay struct {
 	Deposits uint32                 `protobuf:"varint,10,opt,name=deposits,proto3" json:"deposits,omitempty"`
 	// The interest that all loans have earned on that day.
 	Interest string `protobuf:"bytes,3,opt,name=interest,proto3" json:"interest,omitempty"`
-	// The charges and collections, and the postings of deposits.
-	Charges  uint32 `protobuf:"varint,4,opt,name=charges,proto3" json:"charges,omitempty"`
+	// The number of charges and collections on loans.
+	Charges uint32 `protobuf:"varint,4,opt,name=charges,proto3" json:"charges,omitempty"`
+	// The number of postings on deposits.
 	Postings uint32 `protobuf:"varint,5,opt,name=postings,proto3" json:"postings,omitempty"`
-	// The ledger has refused so many, as for a block. The first of them is named. Later work makes up for them.
+	// The number of bookings that the ledger has refused, for example because an account is blocked.
+	// Later end-of-day processing makes up for them. `first_refusal` describes the first.
 	Refusals     uint32 `protobuf:"varint,6,opt,name=refusals,proto3" json:"refusals,omitempty"`
 	FirstRefusal string `protobuf:"bytes,7,opt,name=first_refusal,json=firstRefusal,proto3" json:"first_refusal,omitempty"`
-	// So many accounts and control records of the bank's form were skipped, since another program has made them. The first is named.
+	// The number of accounts and control records that were skipped because they have the bank's form,
+	// but another program made them. `first_stray` describes the first.
 	Strays     uint32 `protobuf:"varint,8,opt,name=strays,proto3" json:"strays,omitempty"`
 	FirstStray string `protobuf:"bytes,9,opt,name=first_stray,json=firstStray,proto3" json:"first_stray,omitempty"`
 	// The first 100 refusals, each with its customer, loan or deposit, and reason.
@@ -7453,9 +7514,9 @@ func (x *WorkedDay) GetNamedRefusals() []string {
 
 type ListInstitutionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At most 100, which is also the default.
+	// The maximum number of institutions in a page, up to 100, which is also the default.
 	Limit uint32 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
-	// The `next_page_token` of the page before.
+	// The previous page's `next_page_token`, or empty for the first page.
 	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7512,7 +7573,8 @@ type ListInstitutionsResponse struct {
 	Institutions []*InstitutionInfo     `protobuf:"bytes,3,rep,name=institutions,proto3" json:"institutions,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,4,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// The ledgers of this page whose control records can't be read, ascending. GetInstitution gives the reason.
+	// The ledgers of this page whose control records (stored terms and closed days) can't be read,
+	// ascending. GetInstitution returns the reason.
 	UnreadableLedgers []uint32 `protobuf:"varint,5,rep,packed,name=unreadable_ledgers,json=unreadableLedgers,proto3" json:"unreadable_ledgers,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -7593,7 +7655,7 @@ type InstitutionInfo struct {
 	Scale    uint32 `protobuf:"varint,4,opt,name=scale,proto3" json:"scale,omitempty"`
 	TimeZone string `protobuf:"bytes,5,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	FirstDay string `protobuf:"bytes,6,opt,name=first_day,json=firstDay,proto3" json:"first_day,omitempty"`
-	// All days before this one are closed.
+	// The open business day. All days before it are closed.
 	OpenDay string `protobuf:"bytes,7,opt,name=open_day,json=openDay,proto3" json:"open_day,omitempty"`
 	// The number of dates that have ended and are not closed.
 	OverdueDays uint32 `protobuf:"varint,8,opt,name=overdue_days,json=overdueDays,proto3" json:"overdue_days,omitempty"`
@@ -7821,7 +7883,7 @@ func (x *GetInstitutionResponse) GetChart() []*ChartCode {
 type ChartCode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Code  uint32                 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
-	// Empty if it was erased.
+	// The name of the account code. Empty if it was erased.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// `asset`, `liability`, `equity`, `income`, `expense` or `memo`.
 	CodeClass     string `protobuf:"bytes,3,opt,name=code_class,json=codeClass,proto3" json:"code_class,omitempty"`
@@ -7883,27 +7945,37 @@ func (x *ChartCode) GetCodeClass() string {
 type ProductTerms struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Product uint32                 `protobuf:"varint,1,opt,name=product,proto3" json:"product,omitempty"`
-	// They hold from this day until the product gets others.
+	// The day from which the terms apply, until the product gets other terms.
 	FromDay string `protobuf:"bytes,2,opt,name=from_day,json=fromDay,proto3" json:"from_day,omitempty"`
 	Rate    string `protobuf:"bytes,3,opt,name=rate,proto3" json:"rate,omitempty"`
 	// `ACT/360`, `ACT/365`, `ACT/ACT`, `ACT/ACT-END`, `MONTH/12`, `30/360`, `30E/360` or `30E/360-ISDA`.
 	DayCount string `protobuf:"bytes,4,opt,name=day_count,json=dayCount,proto3" json:"day_count,omitempty"`
 	// `carry`, `nearest` or `even`.
 	Rounding string `protobuf:"bytes,5,opt,name=rounding,proto3" json:"rounding,omitempty"`
-	// `fees`, `interest` and `principal`, in the order in which a repayment pays them.
+	// `fees`, `interest` and `principal`, in the order of payment allocation. A credit line pays them
+	// in this order. An instalment loan pays due instalments oldest first, with interest and
+	// principal in this order within each. Ordinary fees come before them if `fees` is first,
+	// otherwise after. From version 3 of the books, late charges follow both. Instalments not yet due
+	// come last.
 	Repayment []string `protobuf:"bytes,6,rep,name=repayment,proto3" json:"repayment,omitempty"`
 	// `next` if an early payment fills the coming instalments, or `last` if it shortens the term.
 	Early string `protobuf:"bytes,7,opt,name=early,proto3" json:"early,omitempty"`
-	// A borrower who is more days past due cannot draw. The default is 0.
+	// The number of days past due beyond which a borrower cannot draw. The default is 0.
 	GraceDays uint32 `protobuf:"varint,8,opt,name=grace_days,json=graceDays,proto3" json:"grace_days,omitempty"`
-	// The terms name `grace_days`. Otherwise loan 0 is not held back by its own arrears.
+	// True if the terms set `grace_days`. Otherwise draws on loan 0 ignore that loan's own arrears.
 	HasGraceDays bool `protobuf:"varint,9,opt,name=has_grace_days,json=hasGraceDays,proto3" json:"has_grace_days,omitempty"`
-	// Set for a deposit product, which has no `repayment` or `early`. Its days of grace follow a renewal.
+	// Set for a deposit product, which has no `repayment` or `early`. Its `grace_days` are the days
+	// after a renewal in which closing costs no penalty.
 	Deposit *DepositTerms `protobuf:"bytes,10,opt,name=deposit,proto3" json:"deposit,omitempty"`
-	// These four are for instalment loans in arrears, as in the institution's file. They are empty or 0 without rules.
-	PenaltyRate    string `protobuf:"bytes,11,opt,name=penalty_rate,json=penaltyRate,proto3" json:"penalty_rate,omitempty"`
-	LateFee        string `protobuf:"bytes,12,opt,name=late_fee,json=lateFee,proto3" json:"late_fee,omitempty"`
-	LateFeeDays    uint32 `protobuf:"varint,13,opt,name=late_fee_days,json=lateFeeDays,proto3" json:"late_fee_days,omitempty"`
+	// The yearly penalty rate on an instalment loan's overdue principal, on top of the loan's rate.
+	// This field and the three that follow are empty or 0 if the product has no rules for late
+	// payment.
+	PenaltyRate string `protobuf:"bytes,11,opt,name=penalty_rate,json=penaltyRate,proto3" json:"penalty_rate,omitempty"`
+	// The fee that is charged once for an instalment that is more than `late_fee_days` past due.
+	LateFee     string `protobuf:"bytes,12,opt,name=late_fee,json=lateFee,proto3" json:"late_fee,omitempty"`
+	LateFeeDays uint32 `protobuf:"varint,13,opt,name=late_fee_days,json=lateFeeDays,proto3" json:"late_fee_days,omitempty"`
+	// The days past due from which an instalment loan's interest is not income until it is paid. 0
+	// means never.
 	NonAccrualDays uint32 `protobuf:"varint,14,opt,name=non_accrual_days,json=nonAccrualDays,proto3" json:"non_accrual_days,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -8037,25 +8109,27 @@ func (x *ProductTerms) GetNonAccrualDays() uint32 {
 	return 0
 }
 
-// The fields are those of the institution's file. The product's `rate` is that of the lowest tier.
+// The terms of a deposit product, with the fields of the institution's file. The product's `rate`
+// is the rate of the lowest tier.
 type DepositTerms struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The code of the deposits' accounts.
+	// The account code of the deposits.
 	Code uint32 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
-	// `monthly`, `quarterly`, `yearly` or `maturity`.
+	// When interest is posted: `monthly`, `quarterly`, `yearly` or `maturity`.
 	Post string `protobuf:"bytes,2,opt,name=post,proto3" json:"post,omitempty"`
-	// `posted`, `daily` or `monthly`.
+	// When interest begins to earn interest: once it is `posted`, `daily` or `monthly`.
 	Compound string `protobuf:"bytes,3,opt,name=compound,proto3" json:"compound,omitempty"`
-	// Interest goes to the current account.
+	// True if interest is posted to the current account.
 	PayOut bool        `protobuf:"varint,4,opt,name=pay_out,json=payOut,proto3" json:"pay_out,omitempty"`
 	Tiers  []*RateTier `protobuf:"bytes,5,rep,name=tiers,proto3" json:"tiers,omitempty"`
-	// Each slice of the balance earns its own tier's rate.
+	// True if each slice of the balance earns its own tier's rate. Otherwise all of it earns the rate
+	// of the highest tier that it reaches.
 	Bands bool `protobuf:"varint,6,opt,name=bands,proto3" json:"bands,omitempty"`
-	// The share of interest that is withheld, such as `25%`.
+	// The percentage of interest that is withheld as tax, such as `25%`.
 	Tax string `protobuf:"bytes,7,opt,name=tax,proto3" json:"tax,omitempty"`
-	// Shares of the tax that are withheld on top.
+	// Percentages of the tax that are withheld on top of it.
 	Surcharges []string `protobuf:"bytes,8,rep,name=surcharges,proto3" json:"surcharges,omitempty"`
-	// Set if closing a term deposit early costs something.
+	// The penalty for closing a term deposit early. Not set if that is free.
 	Penalty       *DepositPenalty `protobuf:"bytes,9,opt,name=penalty,proto3" json:"penalty,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8154,16 +8228,18 @@ func (x *DepositTerms) GetPenalty() *DepositPenalty {
 	return nil
 }
 
-// The penalty is the sum of these.
+// The penalty for closing a term deposit early, which is the sum of `days`, `of_amount`,
+// `of_interest` and `fee`.
 type DepositPenalty struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The simple interest of so many days on the amount with which the term began.
+	// The number of days of simple interest on the amount with which the term began.
 	Days uint32 `protobuf:"varint,1,opt,name=days,proto3" json:"days,omitempty"`
-	// Shares of that amount, and of the interest that the term has earned.
-	OfAmount   string `protobuf:"bytes,2,opt,name=of_amount,json=ofAmount,proto3" json:"of_amount,omitempty"`
+	// A percentage of the amount with which the term began.
+	OfAmount string `protobuf:"bytes,2,opt,name=of_amount,json=ofAmount,proto3" json:"of_amount,omitempty"`
+	// A percentage of the interest that the term has earned.
 	OfInterest string `protobuf:"bytes,3,opt,name=of_interest,json=ofInterest,proto3" json:"of_interest,omitempty"`
 	Fee        string `protobuf:"bytes,4,opt,name=fee,proto3" json:"fee,omitempty"`
-	// It is at most the term's interest after tax.
+	// True if the penalty is limited to the term's interest after tax.
 	SparesPrincipal bool `protobuf:"varint,5,opt,name=spares_principal,json=sparesPrincipal,proto3" json:"spares_principal,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -8234,7 +8310,7 @@ func (x *DepositPenalty) GetSparesPrincipal() bool {
 	return false
 }
 
-// A balance above this amount earns this yearly rate.
+// An interest tier: a balance above the amount `above` earns the yearly `rate`.
 type RateTier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Above         string                 `protobuf:"bytes,1,opt,name=above,proto3" json:"above,omitempty"`
@@ -8290,7 +8366,7 @@ func (x *RateTier) GetRate() string {
 type GetDayRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// The default is the open day.
+	// The business day to return. The default is the open one.
 	Day           string `protobuf:"bytes,2,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8400,20 +8476,20 @@ func (x *GetDayResponse) GetDay() *BusinessDay {
 	return nil
 }
 
-// The open day has only `day`.
+// A business day. For the open day, only `day` is set.
 type BusinessDay struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Day    string                 `protobuf:"bytes,1,opt,name=day,proto3" json:"day,omitempty"`
 	Closed bool                   `protobuf:"varint,2,opt,name=closed,proto3" json:"closed,omitempty"`
-	// `evenkeel day run` has booked its interest and charges.
+	// True if end-of-day processing (`evenkeel day run`) has booked the day's interest and charges.
 	InterestBooked bool `protobuf:"varint,3,opt,name=interest_booked,json=interestBooked,proto3" json:"interest_booked,omitempty"`
-	// When it was closed, in nanoseconds since 1970.
+	// When the day was closed, in nanoseconds since 1970.
 	ClosedTimestamp uint64 `protobuf:"fixed64,4,opt,name=closed_timestamp,json=closedTimestamp,proto3" json:"closed_timestamp,omitempty"`
-	// The epoch of the trial balance that closed it.
+	// The epoch of the trial balance that closed the day.
 	Epoch uint32 `protobuf:"varint,5,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// The closing balances, ascending by code. ListDays leaves them out.
 	Balances []*DayBalance `protobuf:"bytes,6,rep,name=balances,proto3" json:"balances,omitempty"`
-	// Ascending by unit. ListDays leaves them out.
+	// Each unit's cut-off time, ascending by unit. ListDays leaves them out.
 	Cuts          []*DayCut `protobuf:"bytes,7,rep,name=cuts,proto3" json:"cuts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8498,8 +8574,9 @@ func (x *BusinessDay) GetCuts() []*DayCut {
 	return nil
 }
 
-// What a unit booked up to and including this time belongs to the day, or to an earlier one. Pass it as `at`
-// to QueryAccounts to read that unit's closing balances.
+// A business day's cut-off time in one unit. What the unit booked up to and including `timestamp`
+// belongs to the day, or to an earlier one. Pass it as `at` to QueryAccounts to read that unit's
+// closing balances.
 type DayCut struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Unit          uint32                 `protobuf:"varint,1,opt,name=unit,proto3" json:"unit,omitempty"`
@@ -8554,7 +8631,7 @@ func (x *DayCut) GetTimestamp() uint64 {
 
 type DayBalance struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Code 0 has what was on its way between units.
+	// The account code. Code 0 has the money that was in transit between units.
 	Code uint32 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
 	// Posted debits less posted credits, of all accounts with this code.
 	Balance       string `protobuf:"bytes,2,opt,name=balance,proto3" json:"balance,omitempty"`
@@ -8609,9 +8686,9 @@ func (x *DayBalance) GetBalance() string {
 type ListDaysRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// At most 100, which is also the default.
+	// The maximum number of days in a page, up to 100, which is also the default.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	// The `next_page_token` of the page before.
+	// The previous page's `next_page_token`, or empty for the first page.
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8740,7 +8817,7 @@ func (x *ListDaysResponse) GetNextPageToken() string {
 type CloseDayRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// A date that has ended is cut at its midnight, and any other now.
+	// The day to close. A date that has ended is cut off at its midnight, and any other date now.
 	Day string `protobuf:"bytes,2,opt,name=day,proto3" json:"day,omitempty"`
 	// Also close earlier dates that are still open, at most 1,000.
 	WithMissed    bool `protobuf:"varint,3,opt,name=with_missed,json=withMissed,proto3" json:"with_missed,omitempty"`
@@ -8926,9 +9003,9 @@ type CloseYearResponse struct {
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// Income less expenses, with those of earlier years that were not closed by themselves.
 	Result string `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
-	// The account that has got it.
+	// The retained-earnings account that received the result.
 	AccountId string `protobuf:"bytes,4,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
-	// The business day on which it was booked.
+	// The business day on which the result was booked.
 	Day           string `protobuf:"bytes,5,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9003,10 +9080,10 @@ type GetReportRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Kind   ReportKind             `protobuf:"varint,2,opt,name=kind,proto3,enum=evenkeel.v1.ReportKind" json:"kind,omitempty"`
-	// The report ends with this day. The default is the last closed one.
+	// The last day of the report. The default is the last closed day.
 	Day string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
-	// The first day. The default is the start of the year of `day`, or for a journal that of its month. A balance
-	// sheet has none.
+	// The first day of the report. The default is the start of the year of `day`, or for a journal
+	// the start of its month. A balance sheet has none.
 	FromDay       string `protobuf:"bytes,4,opt,name=from_day,json=fromDay,proto3" json:"from_day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9075,7 +9152,7 @@ type GetReportResponse struct {
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Day     string                 `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
-	// False while the report lacks interest that `evenkeel day run` has yet to book.
+	// False while the report is missing interest that `evenkeel day run` has yet to book.
 	InterestBooked bool `protobuf:"varint,4,opt,name=interest_booked,json=interestBooked,proto3" json:"interest_booked,omitempty"`
 	// Set if this kind was asked for.
 	BalanceSheet *BalanceSheet `protobuf:"bytes,5,opt,name=balance_sheet,json=balanceSheet,proto3" json:"balance_sheet,omitempty"`
@@ -9169,7 +9246,7 @@ func (x *GetReportResponse) GetJournal() *Journal {
 type Journal struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	FromDay string                 `protobuf:"bytes,1,opt,name=from_day,json=fromDay,proto3" json:"from_day,omitempty"`
-	// Ascending by day. A code whose three amounts are 0 has none.
+	// The lines, ascending by day. An account code whose three amounts are 0 has no line.
 	Lines         []*JournalLine `protobuf:"bytes,2,rep,name=lines,proto3" json:"lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9219,16 +9296,17 @@ func (x *Journal) GetLines() []*JournalLine {
 	return nil
 }
 
-// Debits are positive. `opening` and `change` add up to `closing`, and a day's changes to 0.
+// One account code's change on one day. Debits are positive. `opening` and `change` add up to
+// `closing`, and the changes of a day add up to 0.
 type JournalLine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Day   string                 `protobuf:"bytes,1,opt,name=day,proto3" json:"day,omitempty"`
-	// `day`, or `year_end` for what CloseYear has taken to retained earnings.
+	// `day`, or `year_end` for what CloseYear has transferred to retained earnings.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Code 0 has what was on its way between units.
+	// The account code. Code 0 has the money that was in transit between units.
 	Code uint32 `protobuf:"varint,3,opt,name=code,proto3" json:"code,omitempty"`
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	// As in ChartCode. Empty if the code has none.
+	// The account code's class, as in ChartCode. Empty if it has none.
 	CodeClass     string `protobuf:"bytes,5,opt,name=code_class,json=codeClass,proto3" json:"code_class,omitempty"`
 	Opening       string `protobuf:"bytes,6,opt,name=opening,proto3" json:"opening,omitempty"`
 	Change        string `protobuf:"bytes,7,opt,name=change,proto3" json:"change,omitempty"`
@@ -9323,14 +9401,14 @@ func (x *JournalLine) GetClosing() string {
 	return ""
 }
 
-// The total of `assets` is that of `liabilities` and `equity` together.
+// The total of `assets` equals the totals of `liabilities` and `equity` together.
 type BalanceSheet struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Assets      *ReportSection         `protobuf:"bytes,1,opt,name=assets,proto3" json:"assets,omitempty"`
 	Liabilities *ReportSection         `protobuf:"bytes,2,opt,name=liabilities,proto3" json:"liabilities,omitempty"`
-	// It ends with the results of earlier years and of the calendar year.
+	// The equity, which ends with the results of earlier years and of the current calendar year.
 	Equity *ReportSection `protobuf:"bytes,3,opt,name=equity,proto3" json:"equity,omitempty"`
-	// These are off the balance sheet. Debits are positive.
+	// The memo accounts, which are off the balance sheet. Debits are positive.
 	Memo          *ReportSection `protobuf:"bytes,4,opt,name=memo,proto3" json:"memo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9528,10 +9606,10 @@ type ReportLine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `code`, `unclassified`, `between_units`, `memo_difference`, `earlier_results` or `result`.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// 0 unless the kind is `code` or `unclassified`.
+	// The account code. 0 unless the kind is `code` or `unclassified`.
 	Code uint32 `protobuf:"varint,2,opt,name=code,proto3" json:"code,omitempty"`
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// Positive on the section's usual side.
+	// The amount, which is positive on the section's normal side.
 	Amount        string `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9643,12 +9721,13 @@ type GetLoanBookResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Status  BankStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.BankStatus" json:"status,omitempty"`
 	Message string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The open day.
+	// The open business day.
 	Day string `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`
-	// Ascending. A loan without principal and with nothing due is in none.
+	// The bands, ascending by days past due. A loan without principal and with nothing due is in
+	// none.
 	Bands           []*LoanBand `protobuf:"bytes,4,rep,name=bands,proto3" json:"bands,omitempty"`
 	WrittenOffLoans uint32      `protobuf:"varint,5,opt,name=written_off_loans,json=writtenOffLoans,proto3" json:"written_off_loans,omitempty"`
-	// This much of what was written off is not recovered.
+	// The written-off amount that is not recovered.
 	Claims        string `protobuf:"bytes,6,opt,name=claims,proto3" json:"claims,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9730,11 +9809,11 @@ func (x *GetLoanBookResponse) GetClaims() string {
 type LoanBand struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	FromDays uint32                 `protobuf:"varint,1,opt,name=from_days,json=fromDays,proto3" json:"from_days,omitempty"`
-	// 0 in the last band, which has no end.
+	// The band's highest days past due. 0 in the last band, which has no end.
 	ToDays    uint32 `protobuf:"varint,2,opt,name=to_days,json=toDays,proto3" json:"to_days,omitempty"`
 	Loans     uint32 `protobuf:"varint,3,opt,name=loans,proto3" json:"loans,omitempty"`
 	Principal string `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"`
-	// This much of their interest and principal has fallen due and is not paid.
+	// The interest and principal of the band's loans that have fallen due and are not paid.
 	Due           string `protobuf:"bytes,5,opt,name=due,proto3" json:"due,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9929,11 +10008,11 @@ func (x *ClaimNameResponse) GetName() string {
 
 type ResolveNamesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 0 means all ledgers in which the caller may make this call.
+	// The ledger to search. 0 means all ledgers in which the caller may make this call.
 	Ledger uint32 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// At most 100.
+	// The IBANs or account numbers to look up, at most 100.
 	Names []string `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
-	// At most 100.
+	// The accounts whose names are returned, at most 100.
 	AccountIds    []string `protobuf:"bytes,3,rep,name=account_ids,json=accountIds,proto3" json:"account_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10126,7 +10205,7 @@ func (x *NamedAccount) GetLedger() uint32 {
 type AccountNames struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	AccountId string                 `protobuf:"bytes,1,opt,name=account_id,json=accountId,proto3" json:"account_id,omitempty"`
-	// Oldest first. A name whose text was erased is left out.
+	// The account's IBANs or account numbers, oldest first. A name whose text was erased is left out.
 	Names         []string `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -66,134 +66,156 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Keeps the customers' accounts, deposits, loans, business days, reports and account names of institutions, which `evenkeel bank open`
-// makes. Every server offers it. A request names an institution by the number of its `ledger`, and a loan by
-// that, the `borrower`, which is a party's number, and its number `loan`, which is 0 unless it is given.
-// Calls about accounts and deposits name that party as the `customer`.
+// Manages the customer accounts, deposits, loans, business days, reports and account names of
+// institutions. An institution is a bank with a ledger of its own, which `evenkeel bank open`
+// creates. Every server offers this service.
+//
+// A request identifies an institution by the number of its `ledger`. It identifies a loan by
+// `ledger`, the `borrower`, which is a party's (customer's) number, and the loan's number `loan`,
+// which defaults to 0. Calls about accounts and deposits name that party as the `customer`.
 //
 // ## Numbers and days
 //
-// Ids, borrowers and amounts are strings of decimal digits. Amounts count the smallest unit of the currency, so
-// 12.50 at scale 2 is `1250`, and `12.50` is refused. An amount in a response may begin with a minus sign. Days
-// are written `2026-01-31`, and yearly rates `8.25%`.
+// Ids, borrowers and amounts are strings of decimal digits. Amounts count the smallest unit of the
+// currency, so 12.50 at scale 2 is `1250`, and `12.50` is refused. An amount in a response may
+// begin with a minus sign. Days are written `2026-01-31`, and yearly rates `8.25%`.
 //
 // ## Retries
 //
-// An order has an `id` from 1 to 2^128-2, which the caller chooses before the first try. It becomes the id of
-// the order's first transfer. Sent again to any server, the order answers `exists`
-// with the result of the first booking. OpenLoan is identified by its borrower and `loan`, CloseDay by its day, and
-// ClaimName by its name. The calls that open or close an account, a deposit or a year need no id either.
+// An order is a request that changes a loan. It has an `id` from 1 to 2^128-2, which the caller
+// chooses before the first try, and which becomes the id of the order's first transfer. Orders are
+// idempotent: sent again to any server, an order answers `exists` with the result of the first
+// booking. OpenLoan is identified by its borrower and `loan`, CloseDay by its day, and ClaimName by
+// its name. The calls that open or close an account, a deposit or a year need no id either.
 //
 // ## Refusals and errors
 //
-// A refusal is a `status` in the response, with a `message` for people. The other fields are then empty. gRPC
-// errors mean what they do in the service Ledger. INVALID_ARGUMENT names the field. After UNAVAILABLE,
-// RESOURCE_EXHAUSTED or DEADLINE_EXCEEDED, send the same request again. UNAVAILABLE also means that other
-// orders kept changing the loan. An error with the trailer `evenkeel-partly-done` came after some of the
-// call's steps were booked. The same request completes it, once the cause is removed.
+// A refusal is a `status` in the response, with a `message` for people. The other fields are then
+// empty. gRPC errors have the same meaning as in the service Ledger. INVALID_ARGUMENT names the
+// field. After UNAVAILABLE, RESOURCE_EXHAUSTED or DEADLINE_EXCEEDED, send the same request again.
+// UNAVAILABLE can also mean that other orders kept changing the loan. An error with the trailer
+// `evenkeel-partly-done` came after some of the call's steps were booked. The same request
+// completes the call, once the cause is removed.
 //
 // ## Rights
 //
-// The role `lender` allows all calls in its ledgers. Without it, a call that only reads needs `reader` for all
-// codes of the ledger. Any other call needs both `reader` and `writer` for all codes, and a ledger that is not
-// reserved. OpenInstitution needs `operator` too. The role `compliance` allows ResolveNames.
+// The role `lender` allows all calls in its ledgers. Without it, a call that only reads needs
+// `reader` for all codes of the ledger. Any other call needs both `reader` and `writer` for all
+// codes, and a ledger that is not reserved. OpenInstitution needs `operator` too. The role
+// `compliance` allows ResolveNames.
 type BankClient interface {
-	// Opens a customer's current account with its IBAN or account number. Loans and deposits pay into this
-	// account. A repeat completes a call that broke off. A repeat with another name is `account_differs`.
+	// Opens a customer's current account with its IBAN or account number. Loans and deposits pay into
+	// this account. Repeating an interrupted call completes it. A repeat with another name is refused
+	// with `account_differs`.
 	OpenAccount(ctx context.Context, in *OpenAccountRequest, opts ...grpc.CallOption) (*OpenAccountResponse, error)
-	// Posts the last interest of an overdraft, ends its limit, pays out the rest and closes a customer's current
-	// account, all at once. It is `account_in_use` while anything depends on the account, or it is overdrawn.
-	// A repeat with another `to` is `account_differs`.
+	// Closes a customer's current account. In one atomic step it posts the last interest of an
+	// overdraft, ends the overdraft limit and pays out the balance. Refused with `account_in_use`
+	// while anything depends on the account, or it is overdrawn. A repeat with another `to` is
+	// refused with `account_differs`.
 	CloseAccount(ctx context.Context, in *CloseAccountRequest, opts ...grpc.CallOption) (*CloseAccountResponse, error)
-	// Returns a customer's current account and deposits. ListLoans gives the loans.
+	// Returns a customer's current account and deposits. ListLoans returns the loans.
 	GetCustomer(ctx context.Context, in *GetCustomerRequest, opts ...grpc.CallOption) (*GetCustomerResponse, error)
 	// Returns the statement of a customer's account for some business days, in pages, oldest first. It has the
 	// transfers that moved money, as `evenkeel statement` prints them.
 	GetStatement(ctx context.Context, in *GetStatementRequest, opts ...grpc.CallOption) (*GetStatementResponse, error)
-	// Gives a current account an overdraft limit, changes it, or ends it with 0. A repeat is `exists`. A limit
-	// below what is used is `over_limit`.
+	// Sets or changes the overdraft limit of a current account, or ends it with 0. A repeat answers
+	// `exists`. A limit below the amount in use is refused with `over_limit`.
 	SetOverdraft(ctx context.Context, in *SetOverdraftRequest, opts ...grpc.CallOption) (*SetOverdraftResponse, error)
-	// Opens savings, or with `until` a term deposit. A repeat completes a call that broke off. A repeat with
-	// other values is `deposit_differs`. Savings are then paid in and out by ordinary transfers.
+	// Opens a savings account, or with `until` a term deposit. Money is then paid into and out of
+	// savings by ordinary transfers. Repeating an interrupted call completes it. A repeat with other
+	// values is refused with `deposit_differs`.
 	OpenDeposit(ctx context.Context, in *OpenDepositRequest, opts ...grpc.CallOption) (*OpenDepositResponse, error)
 	// Returns a deposit with the interest that it has earned.
 	GetDeposit(ctx context.Context, in *GetDepositRequest, opts ...grpc.CallOption) (*GetDepositResponse, error)
-	// Posts the interest of all closed days, takes a penalty, pays the rest into the current account and closes
-	// the deposit, all at once. The day's work does this for a term deposit that matures and does not renew.
+	// Closes a deposit. In one atomic step it posts the interest of all closed days, takes any
+	// penalty and pays the rest into the current account. End-of-day processing does this for a term
+	// deposit that matures and does not renew.
 	CloseDeposit(ctx context.Context, in *CloseDepositRequest, opts ...grpc.CallOption) (*CloseDepositResponse, error)
 	// Returns what CloseDeposit would book on the open day, or its refusal, and books nothing.
 	PreviewCloseDeposit(ctx context.Context, in *PreviewCloseDepositRequest, opts ...grpc.CallOption) (*PreviewCloseDepositResponse, error)
-	// Opens a credit line, or with a `schedule` an instalment loan. A repeat completes a call that broke off. A
-	// repeat with other values is `loan_differs`.
+	// Opens a credit line, or with a `schedule` an instalment loan. Repeating an interrupted call
+	// completes it. A repeat with other values is refused with `loan_differs`.
 	OpenLoan(ctx context.Context, in *OpenLoanRequest, opts ...grpc.CallOption) (*OpenLoanResponse, error)
 	// Returns a loan's contract, what the borrower owes, and the schedule of an instalment loan.
 	GetLoan(ctx context.Context, in *GetLoanRequest, opts ...grpc.CallOption) (*GetLoanResponse, error)
 	// Returns a borrower's loans in pages, ascending by number.
 	ListLoans(ctx context.Context, in *ListLoansRequest, opts ...grpc.CallOption) (*ListLoansResponse, error)
-	// Works out a schedule, as `evenkeel loan plan` does. It needs no institution, and books nothing.
+	// Calculates a repayment schedule, as `evenkeel loan plan` does. It needs no institution, and
+	// books nothing.
 	PreviewSchedule(ctx context.Context, in *PreviewScheduleRequest, opts ...grpc.CallOption) (*PreviewScheduleResponse, error)
 	// Changes how much principal the borrower may owe. A limit below the principal stops further draws.
 	SetLimit(ctx context.Context, in *SetLimitRequest, opts ...grpc.CallOption) (*SetLimitResponse, error)
-	// Pays an amount of the credit into the borrower's current account. An instalment loan is drawn once.
+	// Pays an amount of the loan out into the borrower's current account. An instalment loan is drawn
+	// only once.
 	Draw(ctx context.Context, in *DrawRequest, opts ...grpc.CallOption) (*DrawResponse, error)
-	// Charges the interest of all closed days, and pays debts from the current account in the order of the
-	// product's terms. What is left over stays on the current account. After a write-off it pays the claim.
+	// Charges the interest of all closed days, and pays the loan's debts from the current account,
+	// allocated by the product's terms. What is left over stays on the current account. After a
+	// write-off it pays the written-off debt (the claim).
 	Repay(ctx context.Context, in *RepayRequest, opts ...grpc.CallOption) (*RepayResponse, error)
-	// Takes back a repayment that has bounced. The loan then stands as if it had never been made.
+	// Reverses a repayment that has bounced. The loan is recalculated as if the repayment had never
+	// been made.
 	ReverseRepayment(ctx context.Context, in *ReverseRepaymentRequest, opts ...grpc.CallOption) (*ReverseRepaymentResponse, error)
 	// Adds a fee to what the borrower owes.
 	ChargeFee(ctx context.Context, in *ChargeFeeRequest, opts ...grpc.CallOption) (*ChargeFeeResponse, error)
-	// Books a draw or a repayment that belongs to an earlier day, with the difference in interest.
+	// Books a backdated draw or repayment, with the difference in interest.
 	Correct(ctx context.Context, in *CorrectRequest, opts ...grpc.CallOption) (*CorrectResponse, error)
-	// Takes all that is owed on a loan to the losses. The borrower still owes it as a claim.
+	// Writes off all that is owed on a loan as a loss. The borrower still owes it as a claim.
 	WriteOff(ctx context.Context, in *WriteOffRequest, opts ...grpc.CallOption) (*WriteOffResponse, error)
-	// Gives an instalment loan new terms from a day on. If that day is past, the difference is booked today.
+	// Changes the terms of an instalment loan from a given day on. If that day is past, the
+	// difference is booked today.
 	ChangeLoan(ctx context.Context, in *ChangeLoanRequest, opts ...grpc.CallOption) (*ChangeLoanResponse, error)
 	// Returns the schedule that new terms or an early payment would leave, or their refusal. It books nothing.
 	PreviewChange(ctx context.Context, in *PreviewChangeRequest, opts ...grpc.CallOption) (*PreviewChangeResponse, error)
 	// Waives fees or interest that are owed, in part or whole.
 	Waive(ctx context.Context, in *WaiveRequest, opts ...grpc.CallOption) (*WaiveResponse, error)
-	// Gives fees that were paid, late charges too, back to the current account.
+	// Refunds paid fees, including late charges, to the current account.
 	RefundFee(ctx context.Context, in *RefundFeeRequest, opts ...grpc.CallOption) (*RefundFeeResponse, error)
 	// Cancels a loan that was never paid out. A credit line gets the limit 0.
 	CancelLoan(ctx context.Context, in *CancelLoanRequest, opts ...grpc.CallOption) (*CancelLoanResponse, error)
-	// Takes back a write-off, or on an instalment loan also new terms or a waiver.
+	// Undoes a write-off, or on an instalment loan also new terms or a waiver.
 	UndoOrder(ctx context.Context, in *UndoOrderRequest, opts ...grpc.CallOption) (*UndoOrderResponse, error)
-	// Brings a running instalment loan from another system, as a row of `evenkeel loan import` does. A repeat
-	// completes a call that broke off. A repeat with other values is `loan_differs`.
+	// Imports a running instalment loan from another system, as a row of `evenkeel loan import` does.
+	// Repeating an interrupted call completes it. A repeat with other values is refused with
+	// `loan_differs`.
 	ImportLoan(ctx context.Context, in *ImportLoanRequest, opts ...grpc.CallOption) (*ImportLoanResponse, error)
-	// Does what ImportLoan does for up to 512 loans, far faster. It checks all of them before it books any. A repeat
-	// completes a call that broke off.
+	// Imports up to 512 loans as ImportLoan does, but far faster. It checks all of them before it
+	// books any. Repeating an interrupted call completes it.
 	ImportLoans(ctx context.Context, in *ImportLoansRequest, opts ...grpc.CallOption) (*ImportLoansResponse, error)
-	// Brings up to 512 running deposits from another system, with their accrued interest. It checks all of them before
-	// it books any. A repeat completes a call that broke off.
+	// Imports up to 512 running deposits from another system, with their accrued interest. It checks
+	// all of them before it books any. Repeating an interrupted call completes it.
 	ImportDeposits(ctx context.Context, in *ImportDepositsRequest, opts ...grpc.CallOption) (*ImportDepositsResponse, error)
-	// Opens an institution, or adds terms and codes to one, as `evenkeel bank open` does. It needs `operator`,
-	// beside the rights of any other write. A repeat changes nothing.
+	// Opens an institution, or adds product terms and account codes to one, as `evenkeel bank open`
+	// does. It needs `operator`, in addition to the rights of any other write. A repeat changes
+	// nothing.
 	OpenInstitution(ctx context.Context, in *OpenInstitutionRequest, opts ...grpc.CallOption) (*OpenInstitutionResponse, error)
 	// Returns the institutions that the caller may use, in pages, ascending by ledger.
 	ListInstitutions(ctx context.Context, in *ListInstitutionsRequest, opts ...grpc.CallOption) (*ListInstitutionsResponse, error)
 	// Returns an institution with the terms of its products and its chart of accounts.
 	GetInstitution(ctx context.Context, in *GetInstitutionRequest, opts ...grpc.CallOption) (*GetInstitutionResponse, error)
-	// Returns a business day, which is either closed or the open one. A later day is `day_in_future`.
+	// Returns a business day, which is either closed or the open one. A later day is refused with
+	// `day_in_future`.
 	GetDay(ctx context.Context, in *GetDayRequest, opts ...grpc.CallOption) (*GetDayResponse, error)
 	// Returns business days in pages, newest first, beginning with the open one.
 	ListDays(ctx context.Context, in *ListDaysRequest, opts ...grpc.CallOption) (*ListDaysResponse, error)
-	// Closes a business day, and leaves its interest and charges to WorkDays. To close a date that has
-	// ended, the server needs a replica of every unit. One that lacks some answers UNAVAILABLE.
+	// Closes a business day, and leaves its interest and charges to WorkDays. To close a date that
+	// has ended, the server needs a replica of every unit. Otherwise it answers UNAVAILABLE.
 	CloseDay(ctx context.Context, in *CloseDayRequest, opts ...grpc.CallOption) (*CloseDayResponse, error)
-	// Books the interest, charges, postings and collections of closed days that lack them, as `evenkeel day run`
-	// does. If the deadline cuts a day short, the next call goes on from there, on any server.
+	// Runs end-of-day processing, as `evenkeel day run` does: books the interest, charges, postings
+	// and collections that closed days still need. If the deadline interrupts a day, the next call
+	// resumes there, on any server.
 	WorkDays(ctx context.Context, in *WorkDaysRequest, opts ...grpc.CallOption) (*WorkDaysResponse, error)
-	// Takes the result of a calendar year to retained earnings. Its last day must have its interest.
+	// Transfers the result of a calendar year to retained earnings. The interest of the year's last
+	// day must be booked.
 	CloseYear(ctx context.Context, in *CloseYearRequest, opts ...grpc.CallOption) (*CloseYearResponse, error)
 	// Returns the balance sheet, the profit and loss account or the journal of closed days.
 	GetReport(ctx context.Context, in *GetReportRequest, opts ...grpc.CallOption) (*GetReportResponse, error)
-	// Returns the loans by days past due. It reads every loan, so a large institution needs a long deadline.
+	// Returns the loan portfolio, grouped by days past due. It reads every loan, so a large
+	// institution needs a long deadline.
 	GetLoanBook(ctx context.Context, in *GetLoanBookRequest, opts ...grpc.CallOption) (*GetLoanBookResponse, error)
-	// Gives an account an IBAN or account number for good. The ledger need not be an institution's.
+	// Permanently assigns an IBAN or account number to an account. The ledger need not be an
+	// institution's.
 	ClaimName(ctx context.Context, in *ClaimNameRequest, opts ...grpc.CallOption) (*ClaimNameResponse, error)
-	// Returns the accounts that have some names, and the names that some accounts have.
+	// Looks up accounts by name (IBAN or account number), and names by account.
 	ResolveNames(ctx context.Context, in *ResolveNamesRequest, opts ...grpc.CallOption) (*ResolveNamesResponse, error)
 }
 
@@ -619,134 +641,156 @@ func (c *bankClient) ResolveNames(ctx context.Context, in *ResolveNamesRequest, 
 // All implementations must embed UnimplementedBankServer
 // for forward compatibility.
 //
-// Keeps the customers' accounts, deposits, loans, business days, reports and account names of institutions, which `evenkeel bank open`
-// makes. Every server offers it. A request names an institution by the number of its `ledger`, and a loan by
-// that, the `borrower`, which is a party's number, and its number `loan`, which is 0 unless it is given.
-// Calls about accounts and deposits name that party as the `customer`.
+// Manages the customer accounts, deposits, loans, business days, reports and account names of
+// institutions. An institution is a bank with a ledger of its own, which `evenkeel bank open`
+// creates. Every server offers this service.
+//
+// A request identifies an institution by the number of its `ledger`. It identifies a loan by
+// `ledger`, the `borrower`, which is a party's (customer's) number, and the loan's number `loan`,
+// which defaults to 0. Calls about accounts and deposits name that party as the `customer`.
 //
 // ## Numbers and days
 //
-// Ids, borrowers and amounts are strings of decimal digits. Amounts count the smallest unit of the currency, so
-// 12.50 at scale 2 is `1250`, and `12.50` is refused. An amount in a response may begin with a minus sign. Days
-// are written `2026-01-31`, and yearly rates `8.25%`.
+// Ids, borrowers and amounts are strings of decimal digits. Amounts count the smallest unit of the
+// currency, so 12.50 at scale 2 is `1250`, and `12.50` is refused. An amount in a response may
+// begin with a minus sign. Days are written `2026-01-31`, and yearly rates `8.25%`.
 //
 // ## Retries
 //
-// An order has an `id` from 1 to 2^128-2, which the caller chooses before the first try. It becomes the id of
-// the order's first transfer. Sent again to any server, the order answers `exists`
-// with the result of the first booking. OpenLoan is identified by its borrower and `loan`, CloseDay by its day, and
-// ClaimName by its name. The calls that open or close an account, a deposit or a year need no id either.
+// An order is a request that changes a loan. It has an `id` from 1 to 2^128-2, which the caller
+// chooses before the first try, and which becomes the id of the order's first transfer. Orders are
+// idempotent: sent again to any server, an order answers `exists` with the result of the first
+// booking. OpenLoan is identified by its borrower and `loan`, CloseDay by its day, and ClaimName by
+// its name. The calls that open or close an account, a deposit or a year need no id either.
 //
 // ## Refusals and errors
 //
-// A refusal is a `status` in the response, with a `message` for people. The other fields are then empty. gRPC
-// errors mean what they do in the service Ledger. INVALID_ARGUMENT names the field. After UNAVAILABLE,
-// RESOURCE_EXHAUSTED or DEADLINE_EXCEEDED, send the same request again. UNAVAILABLE also means that other
-// orders kept changing the loan. An error with the trailer `evenkeel-partly-done` came after some of the
-// call's steps were booked. The same request completes it, once the cause is removed.
+// A refusal is a `status` in the response, with a `message` for people. The other fields are then
+// empty. gRPC errors have the same meaning as in the service Ledger. INVALID_ARGUMENT names the
+// field. After UNAVAILABLE, RESOURCE_EXHAUSTED or DEADLINE_EXCEEDED, send the same request again.
+// UNAVAILABLE can also mean that other orders kept changing the loan. An error with the trailer
+// `evenkeel-partly-done` came after some of the call's steps were booked. The same request
+// completes the call, once the cause is removed.
 //
 // ## Rights
 //
-// The role `lender` allows all calls in its ledgers. Without it, a call that only reads needs `reader` for all
-// codes of the ledger. Any other call needs both `reader` and `writer` for all codes, and a ledger that is not
-// reserved. OpenInstitution needs `operator` too. The role `compliance` allows ResolveNames.
+// The role `lender` allows all calls in its ledgers. Without it, a call that only reads needs
+// `reader` for all codes of the ledger. Any other call needs both `reader` and `writer` for all
+// codes, and a ledger that is not reserved. OpenInstitution needs `operator` too. The role
+// `compliance` allows ResolveNames.
 type BankServer interface {
-	// Opens a customer's current account with its IBAN or account number. Loans and deposits pay into this
-	// account. A repeat completes a call that broke off. A repeat with another name is `account_differs`.
+	// Opens a customer's current account with its IBAN or account number. Loans and deposits pay into
+	// this account. Repeating an interrupted call completes it. A repeat with another name is refused
+	// with `account_differs`.
 	OpenAccount(context.Context, *OpenAccountRequest) (*OpenAccountResponse, error)
-	// Posts the last interest of an overdraft, ends its limit, pays out the rest and closes a customer's current
-	// account, all at once. It is `account_in_use` while anything depends on the account, or it is overdrawn.
-	// A repeat with another `to` is `account_differs`.
+	// Closes a customer's current account. In one atomic step it posts the last interest of an
+	// overdraft, ends the overdraft limit and pays out the balance. Refused with `account_in_use`
+	// while anything depends on the account, or it is overdrawn. A repeat with another `to` is
+	// refused with `account_differs`.
 	CloseAccount(context.Context, *CloseAccountRequest) (*CloseAccountResponse, error)
-	// Returns a customer's current account and deposits. ListLoans gives the loans.
+	// Returns a customer's current account and deposits. ListLoans returns the loans.
 	GetCustomer(context.Context, *GetCustomerRequest) (*GetCustomerResponse, error)
 	// Returns the statement of a customer's account for some business days, in pages, oldest first. It has the
 	// transfers that moved money, as `evenkeel statement` prints them.
 	GetStatement(context.Context, *GetStatementRequest) (*GetStatementResponse, error)
-	// Gives a current account an overdraft limit, changes it, or ends it with 0. A repeat is `exists`. A limit
-	// below what is used is `over_limit`.
+	// Sets or changes the overdraft limit of a current account, or ends it with 0. A repeat answers
+	// `exists`. A limit below the amount in use is refused with `over_limit`.
 	SetOverdraft(context.Context, *SetOverdraftRequest) (*SetOverdraftResponse, error)
-	// Opens savings, or with `until` a term deposit. A repeat completes a call that broke off. A repeat with
-	// other values is `deposit_differs`. Savings are then paid in and out by ordinary transfers.
+	// Opens a savings account, or with `until` a term deposit. Money is then paid into and out of
+	// savings by ordinary transfers. Repeating an interrupted call completes it. A repeat with other
+	// values is refused with `deposit_differs`.
 	OpenDeposit(context.Context, *OpenDepositRequest) (*OpenDepositResponse, error)
 	// Returns a deposit with the interest that it has earned.
 	GetDeposit(context.Context, *GetDepositRequest) (*GetDepositResponse, error)
-	// Posts the interest of all closed days, takes a penalty, pays the rest into the current account and closes
-	// the deposit, all at once. The day's work does this for a term deposit that matures and does not renew.
+	// Closes a deposit. In one atomic step it posts the interest of all closed days, takes any
+	// penalty and pays the rest into the current account. End-of-day processing does this for a term
+	// deposit that matures and does not renew.
 	CloseDeposit(context.Context, *CloseDepositRequest) (*CloseDepositResponse, error)
 	// Returns what CloseDeposit would book on the open day, or its refusal, and books nothing.
 	PreviewCloseDeposit(context.Context, *PreviewCloseDepositRequest) (*PreviewCloseDepositResponse, error)
-	// Opens a credit line, or with a `schedule` an instalment loan. A repeat completes a call that broke off. A
-	// repeat with other values is `loan_differs`.
+	// Opens a credit line, or with a `schedule` an instalment loan. Repeating an interrupted call
+	// completes it. A repeat with other values is refused with `loan_differs`.
 	OpenLoan(context.Context, *OpenLoanRequest) (*OpenLoanResponse, error)
 	// Returns a loan's contract, what the borrower owes, and the schedule of an instalment loan.
 	GetLoan(context.Context, *GetLoanRequest) (*GetLoanResponse, error)
 	// Returns a borrower's loans in pages, ascending by number.
 	ListLoans(context.Context, *ListLoansRequest) (*ListLoansResponse, error)
-	// Works out a schedule, as `evenkeel loan plan` does. It needs no institution, and books nothing.
+	// Calculates a repayment schedule, as `evenkeel loan plan` does. It needs no institution, and
+	// books nothing.
 	PreviewSchedule(context.Context, *PreviewScheduleRequest) (*PreviewScheduleResponse, error)
 	// Changes how much principal the borrower may owe. A limit below the principal stops further draws.
 	SetLimit(context.Context, *SetLimitRequest) (*SetLimitResponse, error)
-	// Pays an amount of the credit into the borrower's current account. An instalment loan is drawn once.
+	// Pays an amount of the loan out into the borrower's current account. An instalment loan is drawn
+	// only once.
 	Draw(context.Context, *DrawRequest) (*DrawResponse, error)
-	// Charges the interest of all closed days, and pays debts from the current account in the order of the
-	// product's terms. What is left over stays on the current account. After a write-off it pays the claim.
+	// Charges the interest of all closed days, and pays the loan's debts from the current account,
+	// allocated by the product's terms. What is left over stays on the current account. After a
+	// write-off it pays the written-off debt (the claim).
 	Repay(context.Context, *RepayRequest) (*RepayResponse, error)
-	// Takes back a repayment that has bounced. The loan then stands as if it had never been made.
+	// Reverses a repayment that has bounced. The loan is recalculated as if the repayment had never
+	// been made.
 	ReverseRepayment(context.Context, *ReverseRepaymentRequest) (*ReverseRepaymentResponse, error)
 	// Adds a fee to what the borrower owes.
 	ChargeFee(context.Context, *ChargeFeeRequest) (*ChargeFeeResponse, error)
-	// Books a draw or a repayment that belongs to an earlier day, with the difference in interest.
+	// Books a backdated draw or repayment, with the difference in interest.
 	Correct(context.Context, *CorrectRequest) (*CorrectResponse, error)
-	// Takes all that is owed on a loan to the losses. The borrower still owes it as a claim.
+	// Writes off all that is owed on a loan as a loss. The borrower still owes it as a claim.
 	WriteOff(context.Context, *WriteOffRequest) (*WriteOffResponse, error)
-	// Gives an instalment loan new terms from a day on. If that day is past, the difference is booked today.
+	// Changes the terms of an instalment loan from a given day on. If that day is past, the
+	// difference is booked today.
 	ChangeLoan(context.Context, *ChangeLoanRequest) (*ChangeLoanResponse, error)
 	// Returns the schedule that new terms or an early payment would leave, or their refusal. It books nothing.
 	PreviewChange(context.Context, *PreviewChangeRequest) (*PreviewChangeResponse, error)
 	// Waives fees or interest that are owed, in part or whole.
 	Waive(context.Context, *WaiveRequest) (*WaiveResponse, error)
-	// Gives fees that were paid, late charges too, back to the current account.
+	// Refunds paid fees, including late charges, to the current account.
 	RefundFee(context.Context, *RefundFeeRequest) (*RefundFeeResponse, error)
 	// Cancels a loan that was never paid out. A credit line gets the limit 0.
 	CancelLoan(context.Context, *CancelLoanRequest) (*CancelLoanResponse, error)
-	// Takes back a write-off, or on an instalment loan also new terms or a waiver.
+	// Undoes a write-off, or on an instalment loan also new terms or a waiver.
 	UndoOrder(context.Context, *UndoOrderRequest) (*UndoOrderResponse, error)
-	// Brings a running instalment loan from another system, as a row of `evenkeel loan import` does. A repeat
-	// completes a call that broke off. A repeat with other values is `loan_differs`.
+	// Imports a running instalment loan from another system, as a row of `evenkeel loan import` does.
+	// Repeating an interrupted call completes it. A repeat with other values is refused with
+	// `loan_differs`.
 	ImportLoan(context.Context, *ImportLoanRequest) (*ImportLoanResponse, error)
-	// Does what ImportLoan does for up to 512 loans, far faster. It checks all of them before it books any. A repeat
-	// completes a call that broke off.
+	// Imports up to 512 loans as ImportLoan does, but far faster. It checks all of them before it
+	// books any. Repeating an interrupted call completes it.
 	ImportLoans(context.Context, *ImportLoansRequest) (*ImportLoansResponse, error)
-	// Brings up to 512 running deposits from another system, with their accrued interest. It checks all of them before
-	// it books any. A repeat completes a call that broke off.
+	// Imports up to 512 running deposits from another system, with their accrued interest. It checks
+	// all of them before it books any. Repeating an interrupted call completes it.
 	ImportDeposits(context.Context, *ImportDepositsRequest) (*ImportDepositsResponse, error)
-	// Opens an institution, or adds terms and codes to one, as `evenkeel bank open` does. It needs `operator`,
-	// beside the rights of any other write. A repeat changes nothing.
+	// Opens an institution, or adds product terms and account codes to one, as `evenkeel bank open`
+	// does. It needs `operator`, in addition to the rights of any other write. A repeat changes
+	// nothing.
 	OpenInstitution(context.Context, *OpenInstitutionRequest) (*OpenInstitutionResponse, error)
 	// Returns the institutions that the caller may use, in pages, ascending by ledger.
 	ListInstitutions(context.Context, *ListInstitutionsRequest) (*ListInstitutionsResponse, error)
 	// Returns an institution with the terms of its products and its chart of accounts.
 	GetInstitution(context.Context, *GetInstitutionRequest) (*GetInstitutionResponse, error)
-	// Returns a business day, which is either closed or the open one. A later day is `day_in_future`.
+	// Returns a business day, which is either closed or the open one. A later day is refused with
+	// `day_in_future`.
 	GetDay(context.Context, *GetDayRequest) (*GetDayResponse, error)
 	// Returns business days in pages, newest first, beginning with the open one.
 	ListDays(context.Context, *ListDaysRequest) (*ListDaysResponse, error)
-	// Closes a business day, and leaves its interest and charges to WorkDays. To close a date that has
-	// ended, the server needs a replica of every unit. One that lacks some answers UNAVAILABLE.
+	// Closes a business day, and leaves its interest and charges to WorkDays. To close a date that
+	// has ended, the server needs a replica of every unit. Otherwise it answers UNAVAILABLE.
 	CloseDay(context.Context, *CloseDayRequest) (*CloseDayResponse, error)
-	// Books the interest, charges, postings and collections of closed days that lack them, as `evenkeel day run`
-	// does. If the deadline cuts a day short, the next call goes on from there, on any server.
+	// Runs end-of-day processing, as `evenkeel day run` does: books the interest, charges, postings
+	// and collections that closed days still need. If the deadline interrupts a day, the next call
+	// resumes there, on any server.
 	WorkDays(context.Context, *WorkDaysRequest) (*WorkDaysResponse, error)
-	// Takes the result of a calendar year to retained earnings. Its last day must have its interest.
+	// Transfers the result of a calendar year to retained earnings. The interest of the year's last
+	// day must be booked.
 	CloseYear(context.Context, *CloseYearRequest) (*CloseYearResponse, error)
 	// Returns the balance sheet, the profit and loss account or the journal of closed days.
 	GetReport(context.Context, *GetReportRequest) (*GetReportResponse, error)
-	// Returns the loans by days past due. It reads every loan, so a large institution needs a long deadline.
+	// Returns the loan portfolio, grouped by days past due. It reads every loan, so a large
+	// institution needs a long deadline.
 	GetLoanBook(context.Context, *GetLoanBookRequest) (*GetLoanBookResponse, error)
-	// Gives an account an IBAN or account number for good. The ledger need not be an institution's.
+	// Permanently assigns an IBAN or account number to an account. The ledger need not be an
+	// institution's.
 	ClaimName(context.Context, *ClaimNameRequest) (*ClaimNameResponse, error)
-	// Returns the accounts that have some names, and the names that some accounts have.
+	// Looks up accounts by name (IBAN or account number), and names by account.
 	ResolveNames(context.Context, *ResolveNamesRequest) (*ResolveNamesResponse, error)
 	mustEmbedUnimplementedBankServer()
 }

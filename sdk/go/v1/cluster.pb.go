@@ -77,10 +77,11 @@ type CrossingStep int32
 
 const (
 	CrossingStep_CROSSING_STEP_UNSPECIFIED CrossingStep = 0
-	// The home unit has reserved the amount and waits for the far unit's decision. Or a pending transfer has
-	// been resolved in the home unit, and not yet in the far unit.
+	// The originating (home) unit has reserved the amount and waits for the deciding (far) unit. Or a
+	// pending transfer has been resolved in the home unit, and not yet in the far unit.
 	CrossingStep_CROSSING_STEP_RESERVED CrossingStep = 1
-	// The far unit has decided, and the home unit is to post or release the amount.
+	// The deciding (far) unit has decided, and the originating (home) unit has yet to post or release
+	// the amount.
 	CrossingStep_CROSSING_STEP_DECIDED CrossingStep = 2
 )
 
@@ -188,13 +189,16 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 
 type ArchiveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The horizon of a base, as the JSON that `evenkeel archive --dry-run --json` prints under this name.
+	// The archive horizon of a base backup, as the JSON that `evenkeel archive --dry-run --json`
+	// prints under `horizon`.
 	Horizon string `protobuf:"bytes,1,opt,name=horizon,proto3" json:"horizon,omitempty"`
-	// These feeds may be behind the horizon, and are then forgotten. `CALLER/*` stands for all of one caller.
+	// The names of feeds that may be behind the archive horizon, and are then forgotten. `CALLER/*`
+	// means all feeds of one caller.
 	IgnoredFeeds []string `protobuf:"bytes,2,rep,name=ignored_feeds,json=ignoredFeeds,proto3" json:"ignored_feeds,omitempty"`
-	// Only check the horizon.
+	// Only check whether the archive horizon could be set.
 	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// The institutions in these ledgers may have an open day before the horizon, or unreadable control records.
+	// The ledgers whose institutions do not prevent archiving, even with an open business day before
+	// the horizon, or with unreadable control records.
 	IgnoredLedgers []uint32 `protobuf:"varint,4,rep,packed,name=ignored_ledgers,json=ignoredLedgers,proto3" json:"ignored_ledgers,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -296,9 +300,10 @@ func (*ArchiveResponse) Descriptor() ([]byte, []int) {
 
 type ReportFeedRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 256 characters, the same at every start. The cluster puts the caller's name before it.
+	// The feed's name, of up to 256 characters. It must be the same after each restart. The cluster
+	// prefixes it with the caller's name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The reader has stored the events of all units from before this time.
+	// The time, in nanoseconds since 1970, before which the feed has stored the events of all units.
 	BeforeTimestamp uint64 `protobuf:"fixed64,2,opt,name=before_timestamp,json=beforeTimestamp,proto3" json:"before_timestamp,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -423,22 +428,24 @@ func (*GetTopologyRequest) Descriptor() ([]byte, []int) {
 type GetTopologyResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The highest protocol version that the answering server speaks with others.
+	// The highest protocol version that the answering server speaks with other servers.
 	ProtocolVersion uint32 `protobuf:"varint,2,opt,name=protocol_version,json=protocolVersion,proto3" json:"protocol_version,omitempty"`
-	// The server that answers.
+	// The id of the answering server.
 	ServerId uint32        `protobuf:"varint,3,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
 	Zone     string        `protobuf:"bytes,4,opt,name=zone,proto3" json:"zone,omitempty"`
 	Zones    []*Zone       `protobuf:"bytes,5,rep,name=zones,proto3" json:"zones,omitempty"`
 	Servers  []*Server     `protobuf:"bytes,6,rep,name=servers,proto3" json:"servers,omitempty"`
 	Ledgers  []*LedgerInfo `protobuf:"bytes,7,rep,name=ledgers,proto3" json:"ledgers,omitempty"`
 	Units    []*Unit       `protobuf:"bytes,8,rep,name=units,proto3" json:"units,omitempty"`
-	// The registry's leader, as far as the answering server knows. 0 = it knows none.
+	// The leader of the registry (the Raft group for cluster metadata), as far as the answering
+	// server knows. 0 if it knows none.
 	RegistryLeaderServerId uint32 `protobuf:"varint,9,opt,name=registry_leader_server_id,json=registryLeaderServerId,proto3" json:"registry_leader_server_id,omitempty"`
-	// Why the answering server has avoided leading within the last seconds: "disk stalled", "event loop
-	// stalled", "disk full", "books locked by another program", "registry behind" or "clock off". Empty if it
-	// is healthy.
+	// The health problem because of which the answering server has avoided leading within the last
+	// seconds: "disk stalled", "event loop stalled", "disk full", "books locked by another program",
+	// "registry behind" or "clock off". Empty if it is healthy.
 	Ailment string `protobuf:"bytes,10,opt,name=ailment,proto3" json:"ailment,omitempty"`
-	// The answering server's clock minus the median of its own and those of the servers that it reaches.
+	// The answering server's clock minus the median of the clocks of itself and all servers that it
+	// reaches.
 	ClockErrorMs int64 `protobuf:"zigzag64,11,opt,name=clock_error_ms,json=clockErrorMs,proto3" json:"clock_error_ms,omitempty"`
 	// Known servers that refuse the answering server's connections, or whose connections it refuses.
 	RefusedPeers []*RefusedPeer `protobuf:"bytes,12,rep,name=refused_peers,json=refusedPeers,proto3" json:"refused_peers,omitempty"`
@@ -452,43 +459,46 @@ type GetTopologyResponse struct {
 	AuditTroubles []*AuditTrouble `protobuf:"bytes,15,rep,name=audit_troubles,json=auditTroubles,proto3" json:"audit_troubles,omitempty"`
 	// The program that the answering server runs. Absent from release 0.1.0.
 	Program *Program `protobuf:"bytes,16,opt,name=program,proto3" json:"program,omitempty"`
-	// The certificate that the answering server uses. Absent: it has no TLS.
+	// The certificate that the answering server uses. Absent if it has no TLS.
 	Tls *Tls `protobuf:"bytes,17,opt,name=tls,proto3" json:"tls,omitempty"`
 	// The state of access control on the answering server. Absent from release 0.1.0.
 	Access *AccessStatus `protobuf:"bytes,18,opt,name=access,proto3" json:"access,omitempty"`
-	// What commits are configured to survive. Each unit reports whether it has switched to this. Unspecified
-	// from a release that knows only zones.
+	// The failure that commits are configured to survive. Each unit reports whether it has switched
+	// to this rule. Unspecified from a release that knows only zones.
 	Survives Survives `protobuf:"varint,19,opt,name=survives,proto3,enum=evenkeel.v1.Survives" json:"survives,omitempty"`
-	// The number of voting replicas of a unit that has a placement.
+	// The number of voting replicas of each unit that has a `placement`.
 	Copies uint32 `protobuf:"varint,20,opt,name=copies,proto3" json:"copies,omitempty"`
 	// The servers, at most two, that hold a full replica of all units whatever their placements.
 	Keepers []uint32 `protobuf:"varint,21,rep,packed,name=keepers,proto3" json:"keepers,omitempty"`
 	// The free space on the answering server's disk, beyond its reserve.
 	RoomBytes uint64 `protobuf:"varint,22,opt,name=room_bytes,json=roomBytes,proto3" json:"room_bytes,omitempty"`
-	// Absent if the cluster has no arbiter.
+	// The state of the arbiter, the tie-breaker between two cities. Absent if the cluster has none.
 	Arbiter *ArbiterStatus `protobuf:"bytes,27,opt,name=arbiter,proto3" json:"arbiter,omitempty"`
 	// The answering server's resources and their use. Absent from older releases.
 	Usage *Usage `protobuf:"bytes,23,opt,name=usage,proto3" json:"usage,omitempty"`
-	// Absent if the answering server has no console that other machines can reach.
+	// The answering server's web console. Absent if it has none that other machines can reach.
 	Console *ConsoleInfo `protobuf:"bytes,24,opt,name=console,proto3" json:"console,omitempty"`
-	// Absent from releases up to 0.2.0.
+	// The certificate names of the servers and the ids of removed ones, for a new server. Absent from
+	// releases up to 0.2.0.
 	Roster *Roster `protobuf:"bytes,25,opt,name=roster,proto3" json:"roster,omitempty"`
-	// Absent from older releases, and while the answering server does not have the registry.
+	// The cluster's readiness for a disaster promotion, and its predecessor clusters. Absent from
+	// older releases, and while the answering server does not have the cluster registry.
 	Promotion *Promotion `protobuf:"bytes,26,opt,name=promotion,proto3" json:"promotion,omitempty"`
 	// How long the answering server's disk and memory will last. Absent from older releases.
 	Forecast *Forecast `protobuf:"bytes,40,opt,name=forecast,proto3" json:"forecast,omitempty"`
-	// Absent from older releases.
+	// The archive horizon and the progress of archiving. Absent from older releases.
 	Archive *ArchiveStatus `protobuf:"bytes,41,opt,name=archive,proto3" json:"archive,omitempty"`
 	// The highest cluster version that all servers are known to support. Releases up to 0.3.0 give 0.
 	ClusterVersion uint32 `protobuf:"varint,42,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	// The cluster's time, in milliseconds since 1970: the median of the servers' clocks, unless the timestamps of
 	// all units on the answering server are later. Releases up to 0.4.0 give 0.
 	TimeMs uint64 `protobuf:"varint,43,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// This is a server for tests, whose clock may jump forward at any moment.
+	// True for a test server, whose clock may jump forward at any moment.
 	MovableClock bool `protobuf:"varint,44,opt,name=movable_clock,json=movableClock,proto3" json:"movable_clock,omitempty"`
-	// The clock of the answering server's machine has jumped ahead by this much, which the server ignores.
+	// The size of a forward jump of the machine's clock, which the answering server ignores.
 	ClockJumpMs uint64 `protobuf:"varint,45,opt,name=clock_jump_ms,json=clockJumpMs,proto3" json:"clock_jump_ms,omitempty"`
-	// Absent from releases up to 0.4.0.
+	// The answering server's consensus timeouts, and the round-trip times to its peers. Absent from
+	// releases up to 0.4.0.
 	Timing        *Timing `protobuf:"bytes,46,opt,name=timing,proto3" json:"timing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -762,7 +772,7 @@ func (x *GetTopologyResponse) GetTiming() *Timing {
 	return nil
 }
 
-// The answering server's settings in `consensus`, and how far away its peers are.
+// The answering server's `consensus` settings, and the round-trip times to its peers.
 type Timing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TickMs        uint32                 `protobuf:"varint,1,opt,name=tick_ms,json=tickMs,proto3" json:"tick_ms,omitempty"`
@@ -770,11 +780,15 @@ type Timing struct {
 	VoteRefusalMs uint32                 `protobuf:"varint,3,opt,name=vote_refusal_ms,json=voteRefusalMs,proto3" json:"vote_refusal_ms,omitempty"`
 	StallMs       uint32                 `protobuf:"varint,4,opt,name=stall_ms,json=stallMs,proto3" json:"stall_ms,omitempty"`
 	ShrinkAfterMs uint32                 `protobuf:"varint,5,opt,name=shrink_after_ms,json=shrinkAfterMs,proto3" json:"shrink_after_ms,omitempty"`
-	// The ends of `candidacyCityMs`.
+	// The shortest election timeout in a city that has a zone with a leader weight
+	// (`candidacyCityMs.min`).
 	CityMinMs uint32 `protobuf:"varint,6,opt,name=city_min_ms,json=cityMinMs,proto3" json:"city_min_ms,omitempty"`
+	// The longest election timeout in a city that has a zone with a leader weight
+	// (`candidacyCityMs.max`).
 	CityMaxMs uint32 `protobuf:"varint,7,opt,name=city_max_ms,json=cityMaxMs,proto3" json:"city_max_ms,omitempty"`
-	// The ends of `candidacyRemoteMs`.
-	RemoteMinMs   uint32       `protobuf:"varint,8,opt,name=remote_min_ms,json=remoteMinMs,proto3" json:"remote_min_ms,omitempty"`
+	// The shortest election timeout in a city without a leader weight (`candidacyRemoteMs.min`).
+	RemoteMinMs uint32 `protobuf:"varint,8,opt,name=remote_min_ms,json=remoteMinMs,proto3" json:"remote_min_ms,omitempty"`
+	// The longest election timeout in a city without a leader weight (`candidacyRemoteMs.max`).
 	RemoteMaxMs   uint32       `protobuf:"varint,9,opt,name=remote_max_ms,json=remoteMaxMs,proto3" json:"remote_max_ms,omitempty"`
 	RoundTrips    []*RoundTrip `protobuf:"bytes,10,rep,name=round_trips,json=roundTrips,proto3" json:"round_trips,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -881,7 +895,7 @@ func (x *Timing) GetRoundTrips() []*RoundTrip {
 	return nil
 }
 
-// The last round trip of a heartbeat to a peer that took at most 200 ms.
+// The latest round-trip time of a heartbeat to one peer. Round trips above 200 ms are ignored.
 type RoundTrip struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ServerId      uint32                 `protobuf:"varint,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
@@ -934,24 +948,25 @@ func (x *RoundTrip) GetMs() float64 {
 	return 0
 }
 
-// The horizon, and how far the answering server has come with it.
+// The archive horizon, and the answering server's progress in deleting the rows up to it.
 type ArchiveStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The server's setting `archive.minimumDays`.
 	MinimumDays float64 `protobuf:"fixed64,1,opt,name=minimum_days,json=minimumDays,proto3" json:"minimum_days,omitempty"`
-	// Rows up to the seals of this epoch are archived. 0 = none are.
+	// The epoch of the archive horizon: rows up to its seals are archived. 0 if nothing is archived.
 	Epoch uint32 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// The time of the last of these seals, in milliseconds since 1970.
+	// The time of the latest seal of the horizon's epoch, in milliseconds since 1970.
 	TimeMs uint64 `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// The server's replicas that have adopted this horizon.
+	// The units whose replica on this server has adopted the archive horizon.
 	AdoptedUnitIds []uint32 `protobuf:"varint,4,rep,packed,name=adopted_unit_ids,json=adoptedUnitIds,proto3" json:"adopted_unit_ids,omitempty"`
-	// The server's replicas that still have rows to delete.
+	// The units whose replica on this server still has archived rows to delete.
 	DeletingUnitIds []uint32 `protobuf:"varint,5,rep,packed,name=deleting_unit_ids,json=deletingUnitIds,proto3" json:"deleting_unit_ids,omitempty"`
-	// Why deleting has failed, for each unit where it has. It is tried again every minute.
+	// Why deleting archived rows has failed, for each unit where it has. It is tried again every
+	// minute.
 	Problems []string `protobuf:"bytes,6,rep,name=problems,proto3" json:"problems,omitempty"`
-	// The SHA-256 of the manifest of the horizon's base, in hex.
+	// The SHA-256 of the manifest of the base backup at the horizon, in hex.
 	BaseHash string `protobuf:"bytes,7,opt,name=base_hash,json=baseHash,proto3" json:"base_hash,omitempty"`
-	// A server without an audit log refuses Archive.
+	// Whether the server keeps audit logs. A server without them refuses Archive.
 	HasAuditLog   bool `protobuf:"varint,8,opt,name=has_audit_log,json=hasAuditLog,proto3" json:"has_audit_log,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1047,25 +1062,29 @@ func (x *ArchiveStatus) GetHasAuditLog() bool {
 // was faster.
 type Forecast struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Growth has been measured for this long. 0 = it is not known yet.
+	// The period over which growth has been measured. 0 if growth is not known yet.
 	MeasuredMs float64 `protobuf:"fixed64,1,opt,name=measured_ms,json=measuredMs,proto3" json:"measured_ms,omitempty"`
-	// Days until the disk is full. -1 = the replicas do not grow, or their growth is not known yet.
+	// Days until the disk is full. -1 if the replicas do not grow, or their growth is not known yet.
 	DiskDays float64 `protobuf:"fixed64,2,opt,name=disk_days,json=diskDays,proto3" json:"disk_days,omitempty"`
 	// Free space beyond the reserve, and the free pages inside books and audit logs.
 	DiskRoomBytes   float64 `protobuf:"fixed64,3,opt,name=disk_room_bytes,json=diskRoomBytes,proto3" json:"disk_room_bytes,omitempty"`
 	DiskBytesPerDay float64 `protobuf:"fixed64,4,opt,name=disk_bytes_per_day,json=diskBytesPerDay,proto3" json:"disk_bytes_per_day,omitempty"`
-	// Days until new accounts are refused with `memory_full`. 0 = they are refused now. -1 as for the disk.
+	// Days until new accounts are refused with `memory_full`. 0 if they are refused now. -1 if there
+	// is no growth, or it is not known yet.
 	MemoryDays float64 `protobuf:"fixed64,5,opt,name=memory_days,json=memoryDays,proto3" json:"memory_days,omitempty"`
-	// `limits.memoryBytes`, or else the limit of the server's cgroup or the memory of its machine.
+	// The server's memory limit: `limits.memoryBytes`, or else the limit of its cgroup or the memory
+	// of its machine.
 	MemoryBytes float64 `protobuf:"fixed64,6,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
-	// The accounts in all of the server's replicas, and the number from which new ones are refused.
-	Accounts    float64 `protobuf:"fixed64,7,opt,name=accounts,proto3" json:"accounts,omitempty"`
+	// The number of accounts in all of the server's replicas.
+	Accounts float64 `protobuf:"fixed64,7,opt,name=accounts,proto3" json:"accounts,omitempty"`
+	// The number of accounts from which new ones are refused.
 	AccountsMax float64 `protobuf:"fixed64,8,opt,name=accounts_max,json=accountsMax,proto3" json:"accounts_max,omitempty"`
-	// The pages in use of all books and audit logs of the server.
+	// The size of the pages in use in all of the server's SQLite books and audit logs.
 	ReplicaBytes float64 `protobuf:"fixed64,9,opt,name=replica_bytes,json=replicaBytes,proto3" json:"replica_bytes,omitempty"`
-	// An empty server would need about this long to receive these replicas.
+	// The estimated time that an empty server would need to receive all of this server's replicas.
 	ReplicaSeconds float64 `protobuf:"fixed64,10,opt,name=replica_seconds,json=replicaSeconds,proto3" json:"replica_seconds,omitempty"`
-	// True if that time rests on replicas that this server has received, and false if the rate is assumed.
+	// True if `replica_seconds` is based on the rate at which this server has received replicas, and
+	// false if the rate is assumed.
 	IsReplicaRateMeasured bool `protobuf:"varint,11,opt,name=is_replica_rate_measured,json=isReplicaRateMeasured,proto3" json:"is_replica_rate_measured,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
@@ -1178,15 +1197,17 @@ func (x *Forecast) GetIsReplicaRateMeasured() bool {
 	return false
 }
 
-// Whether a far server could carry on after the loss of the leading city, and which clusters came before.
+// Whether a server in a remote city could be promoted to a new cluster after the loss of the
+// leading city, and which clusters preceded this one.
 type Promotion struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// These servers hold all units, and stand in a city that leads none.
+	// The far servers: those that hold all units and are in a city that leads none.
 	FarServerIds []uint32 `protobuf:"varint,1,rep,packed,name=far_server_ids,json=farServerIds,proto3" json:"far_server_ids,omitempty"`
-	// Of the answering server: "promotable", "near" (it is no far server), "not_all_units", "catching_up" or
-	// "log_damaged".
+	// Whether the answering server could be promoted: "promotable", "near" (it is not a far server),
+	// "not_all_units", "catching_up" or "log_damaged".
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	// Promoting the answering server now would lose about so many ms of acknowledged writes. -1 = not known.
+	// The approximate span of acknowledged writes that promoting the answering server now would lose.
+	// -1 if not known.
 	LossMs int64 `protobuf:"zigzag64,3,opt,name=loss_ms,json=lossMs,proto3" json:"loss_ms,omitempty"`
 	// The clusters that this one has succeeded, oldest first.
 	Formers       []*FormerCluster `protobuf:"bytes,4,rep,name=formers,proto3" json:"formers,omitempty"`
@@ -1252,15 +1273,18 @@ func (x *Promotion) GetFormers() []*FormerCluster {
 	return nil
 }
 
-// Timestamps are decimal strings here.
+// A predecessor cluster, which a disaster promotion has replaced. Its timestamps are decimal
+// strings.
 type FormerCluster struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// Programs must send again what that cluster answered with this timestamp or a later one.
+	// The timestamp from which writes may be lost. Programs must send again what the predecessor
+	// cluster answered with this timestamp or a later one.
 	ResendFrom string `protobuf:"bytes,2,opt,name=resend_from,json=resendFrom,proto3" json:"resend_from,omitempty"`
-	// Nothing that it acknowledged was lost.
+	// True if nothing that the predecessor cluster acknowledged was lost.
 	IsLossless bool `protobuf:"varint,3,opt,name=is_lossless,json=isLossless,proto3" json:"is_lossless,omitempty"`
-	// For each unit from 1 on, its successor has all its events up to this timestamp, and no later ones.
+	// For each unit from 1 on, the timestamp up to which the successor cluster has all of the
+	// predecessor's events. It has no later ones.
 	KeptThrough   []string `protobuf:"bytes,4,rep,name=kept_through,json=keptThrough,proto3" json:"kept_through,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1324,12 +1348,13 @@ func (x *FormerCluster) GetKeptThrough() []string {
 	return nil
 }
 
-// What a new server must know of the others, besides their addresses.
+// What a new server must know about the existing servers, besides their addresses.
 type Roster struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The certificate of each of `servers` must bear the name at its place in this list.
+	// The name that each server's certificate must bear, in the order of GetTopologyResponse's
+	// `servers`.
 	CertNames []string `protobuf:"bytes,1,rep,name=cert_names,json=certNames,proto3" json:"cert_names,omitempty"`
-	// These ids are never used again.
+	// The ids of removed servers, which are never used again.
 	RemovedServerIds []uint32 `protobuf:"varint,2,rep,packed,name=removed_server_ids,json=removedServerIds,proto3" json:"removed_server_ids,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1381,7 +1406,7 @@ func (x *Roster) GetRemovedServerIds() []uint32 {
 
 type ConsoleInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Browsers reach the console at this host:port.
+	// The host:port at which browsers reach the console.
 	Address       string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1426,15 +1451,18 @@ func (x *ConsoleInfo) GetAddress() string {
 
 type Usage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// All threads of the server have taken this much processor time since it started.
+	// The processor time that all threads of the server have used since it started.
 	CpuUs uint64 `protobuf:"varint,1,opt,name=cpu_us,json=cpuUs,proto3" json:"cpu_us,omitempty"`
-	// The server has this many cores: its CPU request or quota, rounded up, or else the machine's.
+	// The server's number of cores: its CPU request or quota, rounded up, or else the machine's
+	// cores.
 	Cores uint32 `protobuf:"varint,2,opt,name=cores,proto3" json:"cores,omitempty"`
-	// The file system of the server's data folder has this size.
+	// The size of the file system that holds the server's data folder.
 	DiskBytes uint64 `protobuf:"varint,3,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
-	// The accounts and transfers in all of the server's replicas. A transfer between two units counts in both.
+	// The number of accounts and transfers in all of the server's replicas. A transfer between two
+	// units counts in both.
 	Rows uint64 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`
-	// These books and their audit logs take this much of the disk, with their write-ahead files.
+	// The disk space that the SQLite books and audit logs of the server's replicas take, with their
+	// write-ahead files.
 	KeptBytes     uint64 `protobuf:"varint,5,opt,name=kept_bytes,json=keptBytes,proto3" json:"kept_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1508,9 +1536,10 @@ func (x *Usage) GetKeptBytes() uint64 {
 // The servers that hold a unit, in addition to those with a full replica.
 type Placement struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The first server is the preferred leader. A removed server stays listed until another replaces it.
+	// The ids of the unit's servers. The first is the preferred leader. A removed server stays listed
+	// until another replaces it.
 	Servers []uint32 `protobuf:"varint,1,rep,packed,name=servers,proto3" json:"servers,omitempty"`
-	// All replicas must be in these zones. Empty if any zone is allowed.
+	// The zones that all replicas must be in. Empty if any zone is allowed.
 	Zones []string `protobuf:"bytes,2,rep,name=zones,proto3" json:"zones,omitempty"`
 	// While a replica is moving: the servers before the move.
 	Before []uint32 `protobuf:"varint,3,rep,packed,name=before,proto3" json:"before,omitempty"`
@@ -1582,9 +1611,9 @@ type AddZoneRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Up to 32 of a-z, 0-9 and -, beginning with a letter.
 	Zone string `protobuf:"bytes,1,opt,name=zone,proto3" json:"zone,omitempty"`
-	// Zones of one city are near each other.
+	// The zone's city (region). Zones of one city are near each other.
 	City string `protobuf:"bytes,2,opt,name=city,proto3" json:"city,omitempty"`
-	// 0 .. 100, as in Zone.
+	// The zone's share of the unit leaders, relative to the other zones, from 0 to 100. See Zone.
 	LeaderWeight  uint32 `protobuf:"varint,3,opt,name=leader_weight,json=leaderWeight,proto3" json:"leader_weight,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2005,7 +2034,7 @@ func (x *MoveUnitResponse) GetPlan() *LayoutPlan {
 type PlaceUnitRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	UnitId uint32                 `protobuf:"varint,1,opt,name=unit_id,json=unitId,proto3" json:"unit_id,omitempty"`
-	// Empty lifts the limit.
+	// The zones that the unit's replicas must be in. Empty lifts the restriction.
 	Zones         []string `protobuf:"bytes,2,rep,name=zones,proto3" json:"zones,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2101,7 +2130,7 @@ func (x *PlaceUnitResponse) GetPlan() *LayoutPlan {
 
 type BalanceUnitsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without this the plan is only shown.
+	// Carry out the plan. Otherwise it is only returned.
 	Apply bool `protobuf:"varint,1,opt,name=apply,proto3" json:"apply,omitempty"`
 	// The number of replicas of each unit, 3 or 5. 0 keeps the current number.
 	Copies        uint32 `protobuf:"varint,2,opt,name=copies,proto3" json:"copies,omitempty"`
@@ -2199,9 +2228,9 @@ func (x *BalanceUnitsResponse) GetPlan() *LayoutPlan {
 
 type SetKeepersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One server, or two in different zones.
+	// The servers that are to hold a full replica: one, or two in different zones.
 	ServerIds []uint32 `protobuf:"varint,1,rep,packed,name=server_ids,json=serverIds,proto3" json:"server_ids,omitempty"`
-	// Set this instead of `server_ids` to have no keepers. An empty request is refused.
+	// Set this instead of `server_ids` to have no full replicas. An empty request is refused.
 	None          bool `protobuf:"varint,2,opt,name=none,proto3" json:"none,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2290,8 +2319,9 @@ func (*SetKeepersResponse) Descriptor() ([]byte, []int) {
 type SurviveRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Survives Survives               `protobuf:"varint,1,opt,name=survives,proto3,enum=evenkeel.v1.Survives" json:"survives,omitempty"`
-	// A bucket that decides which of two cities may go on alone, as s3://BUCKET/PREFIX. Only with SURVIVES_CITY.
-	// Each server takes the endpoint and the credentials from its environment. Empty: any arbiter is dropped.
+	// The arbiter: a bucket that decides which of two cities may go on alone, as s3://BUCKET/PREFIX.
+	// Only with SURVIVES_CITY. Each server takes the endpoint and the credentials from its
+	// environment. Empty removes any arbiter.
 	Arbiter       string `protobuf:"bytes,2,opt,name=arbiter,proto3" json:"arbiter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2381,7 +2411,7 @@ type RelayEventsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An encoded WatchEventsRequest.
 	Request []byte `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
-	// Only the events of these ledgers are sent.
+	// The ledgers whose events are sent.
 	Ledgers       []uint32 `protobuf:"varint,2,rep,packed,name=ledgers,proto3" json:"ledgers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2479,7 +2509,7 @@ func (x *RelayEventsResponse) GetResponse() []byte {
 type ProbeArbiterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Url   string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
-	// A UUID, which is the same for all servers in one check.
+	// A UUID that identifies one test of the bucket. All servers get the same one.
 	ProbeId       string `protobuf:"bytes,2,opt,name=probe_id,json=probeId,proto3" json:"probe_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2531,7 +2561,8 @@ func (x *ProbeArbiterRequest) GetProbeId() string {
 
 type ProbeArbiterResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For each name of the check, how many of this server's creates have succeeded.
+	// For each object name that the servers race to create, the number of this server's creates that
+	// succeeded.
 	Wins []uint32 `protobuf:"varint,1,rep,packed,name=wins,proto3" json:"wins,omitempty"`
 	// Why this server cannot use the bucket. Empty if it can.
 	Problem       string `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`
@@ -2583,22 +2614,25 @@ func (x *ProbeArbiterResponse) GetProblem() string {
 	return ""
 }
 
-// The arbiter, and what the answering server has last read from it.
+// The arbiter (a bucket that breaks the tie between two cities), and what the answering server has
+// last read from it.
 type ArbiterStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Url   string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
 	// The city that may go on alone.
 	City string `protobuf:"bytes,2,opt,name=city,proto3" json:"city,omitempty"`
-	// The arbiter is being dropped, or replaced by another.
+	// True while the arbiter is being removed, or replaced by another.
 	IsChanging bool `protobuf:"varint,3,opt,name=is_changing,json=isChanging,proto3" json:"is_changing,omitempty"`
-	// What the newest record says: "both", "alone" or "promoted". Empty if none was read.
+	// What the newest record in the bucket says: "both", "alone" or "promoted". Empty if none was
+	// read.
 	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	// The number of that record, and the far server that it names.
-	Record      uint32 `protobuf:"varint,5,opt,name=record,proto3" json:"record,omitempty"`
+	// The number of the newest record in the bucket.
+	Record uint32 `protobuf:"varint,5,opt,name=record,proto3" json:"record,omitempty"`
+	// The server in the second city that the newest record names.
 	FarServerId uint32 `protobuf:"varint,6,opt,name=far_server_id,json=farServerId,proto3" json:"far_server_id,omitempty"`
-	// Why the last request to the bucket failed. Empty if it did not.
+	// Why the last request to the bucket failed. Empty if it succeeded.
 	Problem string `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`
-	// How long the answering server has heard no other server.
+	// The time since the answering server last heard from any other server.
 	AloneMs       uint64 `protobuf:"varint,8,opt,name=alone_ms,json=aloneMs,proto3" json:"alone_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2746,7 +2780,7 @@ func (x *LayoutPlan) GetKeepers() []uint32 {
 type UnitMove struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	UnitId uint32                 `protobuf:"varint,1,opt,name=unit_id,json=unitId,proto3" json:"unit_id,omitempty"`
-	// Empty: the unit is on all servers.
+	// The servers that hold the unit before the move. Empty if the unit is on all servers.
 	FromServerIds []uint32 `protobuf:"varint,2,rep,packed,name=from_server_ids,json=fromServerIds,proto3" json:"from_server_ids,omitempty"`
 	ToServerIds   []uint32 `protobuf:"varint,3,rep,packed,name=to_server_ids,json=toServerIds,proto3" json:"to_server_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2810,8 +2844,9 @@ type AccessStatus struct {
 	InForce bool `protobuf:"varint,1,opt,name=in_force,json=inForce,proto3" json:"in_force,omitempty"`
 	// Problems that an operator must fix, one in each line.
 	Troubles []string `protobuf:"bytes,2,rep,name=troubles,proto3" json:"troubles,omitempty"`
-	// The ledgers of institutions in which any writer can book on the bank's accounts, because they are not
-	// reserved or rights are not in force. A server without a replica of the control records names none.
+	// The ledgers of institutions in which any writer can book on the bank's accounts, because the
+	// ledger is not reserved or rights are not enforced. A server without a replica of the
+	// institutions' control records lists none.
 	UnprotectedLedgers []uint32 `protobuf:"varint,3,rep,packed,name=unprotected_ledgers,json=unprotectedLedgers,proto3" json:"unprotected_ledgers,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -2876,9 +2911,10 @@ type Tls struct {
 	SerialNumber string `protobuf:"bytes,2,opt,name=serial_number,json=serialNumber,proto3" json:"serial_number,omitempty"`
 	// The earliest expiry in the certificate's chain, in milliseconds since 1970.
 	ExpiresAtMs int64 `protobuf:"varint,3,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"`
-	// Why the server can't use its certificate files as they are now. Empty: it uses them.
+	// Why the server can't use its certificate files as they are now. Empty if it uses them.
 	FilesProblem string `protobuf:"bytes,4,opt,name=files_problem,json=filesProblem,proto3" json:"files_problem,omitempty"`
-	// The times of the certificate, and then of each CA on its path. Empty up to release 0.2.0.
+	// The validity period of the certificate, and then of each CA on its path. Empty up to release
+	// 0.2.0.
 	Chain         []*Validity `protobuf:"bytes,5,rep,name=chain,proto3" json:"chain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2949,7 +2985,7 @@ func (x *Tls) GetChain() []*Validity {
 	return nil
 }
 
-// A certificate is valid between these times, in milliseconds since 1970.
+// The period in which a certificate is valid, in milliseconds since 1970.
 type Validity struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	FromMs        float64                `protobuf:"fixed64,1,opt,name=from_ms,json=fromMs,proto3" json:"from_ms,omitempty"`
@@ -3169,10 +3205,12 @@ type Recovery struct {
 	UnitId uint32                 `protobuf:"varint,1,opt,name=unit_id,json=unitId,proto3" json:"unit_id,omitempty"`
 	// The last log index that the replica holds.
 	LastIndex uint64 `protobuf:"varint,2,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	// An upper bound of the log before the damage. The replica votes only for a server whose log reaches it. 0
-	// if the bound is unknown, in which case it votes for none.
+	// An upper bound of the log's last index before the corruption. The replica votes only for a
+	// server whose log reaches it. 0 if the bound is unknown, in which case the replica votes for
+	// nobody.
 	HeldIndex uint64 `protobuf:"varint,3,opt,name=held_index,json=heldIndex,proto3" json:"held_index,omitempty"`
-	// The replica has recovered at the latest when it reaches this index. 0 until a leader has set it.
+	// The log index at which the replica's recovery is complete at the latest. 0 until a leader has
+	// set it.
 	GoalIndex uint64 `protobuf:"varint,4,opt,name=goal_index,json=goalIndex,proto3" json:"goal_index,omitempty"`
 	// The leader that sends the lost entries. 0 while there is none.
 	LeaderServerId uint32 `protobuf:"varint,5,opt,name=leader_server_id,json=leaderServerId,proto3" json:"leader_server_id,omitempty"`
@@ -3252,9 +3290,9 @@ type Zone struct {
 	// The zone's share of the unit leaders, relative to the other zones. With 0 it leads only if no other zone
 	// can.
 	LeaderWeight uint32 `protobuf:"varint,2,opt,name=leader_weight,json=leaderWeight,proto3" json:"leader_weight,omitempty"`
-	// No unit is led here until the zone is restored.
+	// True if DrainZone has moved the leaders out of the zone. It leads no unit until RestoreZone.
 	Drained bool `protobuf:"varint,3,opt,name=drained,proto3" json:"drained,omitempty"`
-	// Zones of one city are near each other.
+	// The zone's city (region). Zones of one city are near each other.
 	City          string `protobuf:"bytes,4,opt,name=city,proto3" json:"city,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3322,9 +3360,9 @@ type Server struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Zone  string                 `protobuf:"bytes,2,opt,name=zone,proto3" json:"zone,omitempty"`
-	// Users reach the server's gRPC services at this host:port.
+	// The host:port at which users reach the server's gRPC services.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
-	// The other servers reach it at this host:port.
+	// The host:port at which the other servers reach it.
 	PeerAddress   string `protobuf:"bytes,4,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3391,9 +3429,9 @@ func (x *Server) GetPeerAddress() string {
 // A ledger holds one currency, or another countable quantity such as points or pledged goods.
 type LedgerInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Accounts and transfers name the ledger by this number.
+	// The number by which accounts and transfers refer to the ledger.
 	Number uint32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	// The ledger's name: an ISO 4217 code, or the operator's own.
+	// The ledger's name: an ISO 4217 code, or a name that the operator chose.
 	Currency string `protobuf:"bytes,2,opt,name=currency,proto3" json:"currency,omitempty"`
 	// The number of decimal places: an amount of 1234 at scale 2 is 12.34.
 	Scale uint32 `protobuf:"varint,3,opt,name=scale,proto3" json:"scale,omitempty"`
@@ -3472,10 +3510,10 @@ func (x *LedgerInfo) GetIsReserved() bool {
 
 type CreateLedgerRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 .. 2^32-1. By custom the number that ISO 4217 gives the currency.
+	// The ledger's number, from 1 to 2^32-1. By convention it is the currency's ISO 4217 number.
 	Number uint32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	// ISO 4217 code, or a name of your own: 1 .. 32 printable characters. No other ledger may have it,
-	// in upper or lower case.
+	// The ledger's name: an ISO 4217 code, or a name of your own with 1 to 32 printable characters.
+	// No other ledger may have it, in upper or lower case.
 	Currency string `protobuf:"bytes,2,opt,name=currency,proto3" json:"currency,omitempty"`
 	// The number of decimal places, from 0 to 18. For an ISO 4217 code it must be the standard's (EUR 2, JPY
 	// 0), because a mistake could never be corrected. For another scale, choose a name of your own.
@@ -3548,7 +3586,7 @@ func (x *CreateLedgerRequest) GetCurrencyCode() string {
 type CreateLedgerResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger *LedgerInfo            `protobuf:"bytes,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// The ledger was there already, as asked for.
+	// True if the ledger already existed with this definition.
 	Existed       bool `protobuf:"varint,2,opt,name=existed,proto3" json:"existed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3680,9 +3718,9 @@ func (x *ListLedgersResponse) GetLedgers() []*LedgerInfo {
 
 type AddServerRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The server needs all fields, and an id that has never been used.
+	// The new server, with all fields set and an id that has never been used.
 	Server *Server `protobuf:"bytes,1,opt,name=server,proto3" json:"server,omitempty"`
-	// The name that the server's certificate must bear. Empty: the host of its peer_address.
+	// The name that the server's certificate must bear. Empty means the host of its `peer_address`.
 	CertName      string `protobuf:"bytes,2,opt,name=cert_name,json=certName,proto3" json:"cert_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3770,7 +3808,8 @@ func (*AddServerResponse) Descriptor() ([]byte, []int) {
 
 type RemoveServersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// These servers go together in one change. They must be fewer than a majority of all.
+	// The servers to remove in one membership change. They must be fewer than a majority of all
+	// servers.
 	ServerIds []uint32 `protobuf:"varint,1,rep,packed,name=server_ids,json=serverIds,proto3" json:"server_ids,omitempty"`
 	// Remove the servers even if the loss of one zone could then stop the cluster.
 	AcceptRisk    bool `protobuf:"varint,2,opt,name=accept_risk,json=acceptRisk,proto3" json:"accept_risk,omitempty"`
@@ -4020,8 +4059,8 @@ func (*RestoreZoneResponse) Descriptor() ([]byte, []int) {
 
 type ListOpenCrossingsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The unit that the transfers started at. It is that of the debit account, but of the credit account where that side is
-	// balanced.
+	// The unit in which the transfers started. That is the debit account's unit, or the credit
+	// account's unit if the transfer balances the credit side.
 	UnitId uint32 `protobuf:"varint,1,opt,name=unit_id,json=unitId,proto3" json:"unit_id,omitempty"`
 	// Return only crossings that have been open for at least this long.
 	MinAgeMs uint32 `protobuf:"varint,2,opt,name=min_age_ms,json=minAgeMs,proto3" json:"min_age_ms,omitempty"`
@@ -4085,7 +4124,7 @@ func (x *ListOpenCrossingsRequest) GetLimit() uint32 {
 type ListOpenCrossingsResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Crossings []*OpenCrossing        `protobuf:"bytes,1,rep,name=crossings,proto3" json:"crossings,omitempty"`
-	// There are more crossings than these.
+	// True if there are more open crossings than the response lists.
 	More          bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4143,14 +4182,15 @@ type OpenCrossing struct {
 	CreditAccountId []byte                 `protobuf:"bytes,3,opt,name=credit_account_id,json=creditAccountId,proto3" json:"credit_account_id,omitempty"`
 	Amount          []byte                 `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
 	Ledger          uint32                 `protobuf:"varint,5,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// The transfer started at this unit.
+	// The originating (home) unit, in which the transfer started.
 	HomeUnitId uint32 `protobuf:"varint,6,opt,name=home_unit_id,json=homeUnitId,proto3" json:"home_unit_id,omitempty"`
-	// The transfer waits for this unit.
+	// The deciding (far) unit, which the transfer waits for.
 	FarUnitId uint32       `protobuf:"varint,7,opt,name=far_unit_id,json=farUnitId,proto3" json:"far_unit_id,omitempty"`
 	Step      CrossingStep `protobuf:"varint,8,opt,name=step,proto3,enum=evenkeel.v1.CrossingStep" json:"step,omitempty"`
-	// The time since the crossing began, by the clock of the home unit's leader.
+	// The time since the transfer began, by the clock of the originating unit's leader.
 	AgeNs uint64 `protobuf:"fixed64,9,opt,name=age_ns,json=ageNs,proto3" json:"age_ns,omitempty"`
-	// The amount and both account ids are left out, because the caller is neither an auditor nor a reader of one of the accounts.
+	// True if the amount and both account ids are left out, because the caller is neither an auditor
+	// nor a reader of one of the accounts.
 	Hidden        bool `protobuf:"varint,10,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4258,7 +4298,8 @@ func (x *OpenCrossing) GetHidden() bool {
 
 type GetTrialBalanceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The epoch of an earlier trial balance. Each unit keeps its newest 16 epochs. 0: as of now.
+	// The epoch (number of the consistent cut) of an earlier trial balance. Each unit keeps its
+	// newest 16 epochs. 0 means as of now.
 	Epoch uint32 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// The maximum number of rows in a page, counting codes and pairs, up to 8,190. 0 returns everything at
 	// once, or FAILED_PRECONDITION (`answer_too_long`) if that would exceed the 4 MiB that gRPC clients accept
@@ -4338,7 +4379,7 @@ type GetTrialBalanceResponse struct {
 	Wrong []string `protobuf:"bytes,3,rep,name=wrong,proto3" json:"wrong,omitempty"`
 	// Empty on the last page. A ledger's rows may continue on the next page.
 	NextPageToken []byte `protobuf:"bytes,4,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// Each unit has its cut here, in the order of the units, on every page.
+	// Each unit's position in the consistent cut, in the order of the units. Repeated on every page.
 	Cuts          []*UnitCut `protobuf:"bytes,5,rep,name=cuts,proto3" json:"cuts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4412,7 +4453,8 @@ func (x *GetTrialBalanceResponse) GetCuts() []*UnitCut {
 type UnitCut struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Unit  uint32                 `protobuf:"varint,1,opt,name=unit,proto3" json:"unit,omitempty"`
-	// The last nanosecond of the cut: the unit's balances at this time are those that the trial balance has counted.
+	// The last nanosecond that the consistent cut includes: the trial balance has counted the unit's
+	// balances as of this time.
 	Timestamp     uint64 `protobuf:"fixed64,2,opt,name=timestamp,proto3" json:"timestamp,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4462,15 +4504,18 @@ func (x *UnitCut) GetTimestamp() uint64 {
 	return 0
 }
 
-// Debits equal credits over all of `codes`, and over all of `settled`, posted and pending alike.
+// The trial balance of one ledger. Debits equal credits over all of `codes`, and over all of
+// `settled`, for both posted and pending sums.
 type LedgerBalance struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Ledger uint32                 `protobuf:"varint,1,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// The sums as the units had booked them at their cuts, with their clearing accounts. Codes ascend.
+	// The sums by account code as the units had booked them at the consistent cut, including their
+	// clearing accounts. Sorted by code.
 	Codes []*CodeBalance  `protobuf:"bytes,2,rep,name=codes,proto3" json:"codes,omitempty"`
 	Pairs []*ClearingPair `protobuf:"bytes,3,rep,name=pairs,proto3" json:"pairs,omitempty"`
-	// The sums after whole transfers and chains, without clearing accounts: a transfer or chain counts on all its accounts or on
-	// none. There is one for each of `codes` but code 0, on the same page. Servers up to 0.2.0 give none.
+	// The sums by account code after whole transfers and chains, without clearing accounts: a
+	// transfer or chain counts on all its accounts or on none. There is one for each of `codes`
+	// except code 0, on the same page. Servers up to 0.2.0 return none.
 	Settled       []*CodeBalance `protobuf:"bytes,4,rep,name=settled,proto3" json:"settled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4538,9 +4583,9 @@ func (x *LedgerBalance) GetSettled() []*CodeBalance {
 // bytes.
 type CodeBalance struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// All these accounts have this code. 0: they are the clearing accounts of the units.
+	// The code of the accounts that are summed. 0 stands for the units' clearing accounts.
 	Code uint32 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
-	// The number of accounts. A spread account counts once for each unit.
+	// The number of accounts. A spread (sharded) account counts once for each unit.
 	Accounts       uint64 `protobuf:"varint,2,opt,name=accounts,proto3" json:"accounts,omitempty"`
 	DebitsPending  []byte `protobuf:"bytes,3,opt,name=debits_pending,json=debitsPending,proto3" json:"debits_pending,omitempty"`
 	DebitsPosted   []byte `protobuf:"bytes,4,opt,name=debits_posted,json=debitsPosted,proto3" json:"debits_posted,omitempty"`
@@ -4628,7 +4673,7 @@ type ClearingPair struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	FromUnitId uint32                 `protobuf:"varint,1,opt,name=from_unit_id,json=fromUnitId,proto3" json:"from_unit_id,omitempty"`
 	ToUnitId   uint32                 `protobuf:"varint,2,opt,name=to_unit_id,json=toUnitId,proto3" json:"to_unit_id,omitempty"`
-	// This many crossings are open between the two units. ListOpenCrossings names them.
+	// The number of unfinished transfers between the two units. ListOpenCrossings lists them.
 	Crossings       uint64 `protobuf:"varint,3,opt,name=crossings,proto3" json:"crossings,omitempty"`
 	SentPending     []byte `protobuf:"bytes,4,opt,name=sent_pending,json=sentPending,proto3" json:"sent_pending,omitempty"`
 	SentPosted      []byte `protobuf:"bytes,5,opt,name=sent_posted,json=sentPosted,proto3" json:"sent_posted,omitempty"`
@@ -4717,21 +4762,21 @@ func (x *ClearingPair) GetReceivedPosted() []byte {
 	return nil
 }
 
-// A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
-// execution digest at the same applied index hold the same books.
+// A shard of the accounts, and the answering server's replica of it, if it has one. Replicas that
+// show the same execution digest at the same applied index hold the same state.
 type Unit struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Id        uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	SlotCount uint32                 `protobuf:"varint,2,opt,name=slot_count,json=slotCount,proto3" json:"slot_count,omitempty"`
 	Slots     []*SlotRange           `protobuf:"bytes,3,rep,name=slots,proto3" json:"slots,omitempty"`
-	// The unit's leader, as far as the answering server knows. 0 = it knows none.
+	// The unit's leader, as far as the answering server knows. 0 if it knows none.
 	LeaderServerId uint32 `protobuf:"varint,4,opt,name=leader_server_id,json=leaderServerId,proto3" json:"leader_server_id,omitempty"`
 	Term           uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
 	// The highest log index that is known to be committed.
 	CommitIndex uint64 `protobuf:"varint,6,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
 	// The highest log index that was executed in memory.
 	AppliedIndex uint64 `protobuf:"varint,7,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// The highest log index that the books file holds.
+	// The highest log index that is written back to the unit's SQLite books.
 	BooksIndex uint64 `protobuf:"varint,8,opt,name=books_index,json=booksIndex,proto3" json:"books_index,omitempty"`
 	// The last log index that the replica holds, committed or not.
 	LastIndex uint64 `protobuf:"varint,9,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
@@ -4745,17 +4790,17 @@ type Unit struct {
 	Learners []uint32 `protobuf:"varint,13,rep,packed,name=learners,proto3" json:"learners,omitempty"`
 	// The cluster version that this replica applies. A release that does not support it cannot hold a replica.
 	RuleVersion uint32 `protobuf:"varint,14,opt,name=rule_version,json=ruleVersion,proto3" json:"rule_version,omitempty"`
-	// The log index at which this replica's books were first found to differ from the leader's. 0 if they never
-	// did.
+	// The log index at which this replica's state was first found to differ from the leader's. 0 if
+	// it never did.
 	DiffersIndex uint64 `protobuf:"varint,15,opt,name=differs_index,json=differsIndex,proto3" json:"differs_index,omitempty"`
-	// The transfers, including refused ones, that the answering server has applied as the unit's leader since
-	// it started.
+	// The number of transfers, including refused ones, that the answering server has applied as the
+	// unit's leader since it started.
 	TransfersLed uint64 `protobuf:"varint,16,opt,name=transfers_led,json=transfersLed,proto3" json:"transfers_led,omitempty"`
-	// The answering server's requests that wait for the unit's leader.
+	// The number of the answering server's requests that wait for the unit's leader.
 	UnansweredRequests uint32 `protobuf:"varint,17,opt,name=unanswered_requests,json=unansweredRequests,proto3" json:"unanswered_requests,omitempty"`
-	// The open transfers from this unit to another. ListOpenCrossings lists them.
+	// The number of unfinished transfers from this unit to another. ListOpenCrossings lists them.
 	OpenCrossings uint64 `protobuf:"varint,18,opt,name=open_crossings,json=openCrossings,proto3" json:"open_crossings,omitempty"`
-	// The age of the oldest of them.
+	// The age of the oldest unfinished transfer from this unit to another.
 	OldestCrossingAgeMs uint64 `protobuf:"varint,19,opt,name=oldest_crossing_age_ms,json=oldestCrossingAgeMs,proto3" json:"oldest_crossing_age_ms,omitempty"`
 	// Why the answering server has paused booking or replicating this unit: "disk full" or "audit log behind".
 	// Empty if it has not.
@@ -4766,17 +4811,19 @@ type Unit struct {
 	// Voters that currently have no vote, because with it the loss of one zone could stop the unit. A standby
 	// takes over the vote of a server that is removed or down for long.
 	Standbys []uint32 `protobuf:"varint,22,rep,packed,name=standbys,proto3" json:"standbys,omitempty"`
-	// Absent: the unit is on all servers.
+	// The servers that hold the unit. Absent if the unit is on all servers.
 	Placement *Placement `protobuf:"bytes,23,opt,name=placement,proto3" json:"placement,omitempty"`
-	// What this replica's commits survive. Unspecified without a replica, or from a release that knows only
-	// zones.
+	// The failure that this replica's commits survive. Unspecified without a replica, or from a
+	// release that knows only zones.
 	Survives Survives `protobuf:"varint,24,opt,name=survives,proto3,enum=evenkeel.v1.Survives" json:"survives,omitempty"`
-	// The answering server's books of the unit take this much of its disk, without their free pages.
+	// The disk space that the unit's SQLite books take on the answering server, without their free
+	// pages.
 	BooksBytes uint64 `protobuf:"varint,25,opt,name=books_bytes,json=booksBytes,proto3" json:"books_bytes,omitempty"`
 	// Whether the answering server has a replica of the unit, even one that is catching up or due to be
 	// deleted. Release 0.1.0 has a replica of each unit, but does not set this field.
 	HasCopy bool `protobuf:"varint,26,opt,name=has_copy,json=hasCopy,proto3" json:"has_copy,omitempty"`
-	// What the answering server has found corrupt in its books of the unit, until it has fetched them again.
+	// What the answering server has found corrupt in the unit's SQLite books. Empty again once it has
+	// fetched a snapshot of them.
 	Corruption string `protobuf:"bytes,27,opt,name=corruption,proto3" json:"corruption,omitempty"`
 	// Present while the answering server receives a snapshot of the unit's books.
 	Snapshot      *SnapshotProgress `protobuf:"bytes,28,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
@@ -5012,11 +5059,11 @@ func (x *Unit) GetSnapshot() *SnapshotProgress {
 
 type SnapshotProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The server that sends it now. 0 before one was asked.
+	// The server that currently sends the snapshot. 0 before one was asked.
 	FromServerId uint32 `protobuf:"varint,1,opt,name=from_server_id,json=fromServerId,proto3" json:"from_server_id,omitempty"`
-	// The average since the first part began.
+	// The average rate since the first part of the snapshot began.
 	BytesPerSecond uint64 `protobuf:"varint,2,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"`
-	// An estimate. 0 = there is none, as at first.
+	// The estimated time until the snapshot is complete. 0 if there is no estimate, as at first.
 	SecondsLeft   uint64 `protobuf:"varint,3,opt,name=seconds_left,json=secondsLeft,proto3" json:"seconds_left,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5073,7 +5120,7 @@ func (x *SnapshotProgress) GetSecondsLeft() uint64 {
 	return 0
 }
 
-// Both ends are included.
+// An inclusive range of hash slots, which map accounts to units.
 type SlotRange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	First         uint32                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`

@@ -58,11 +58,11 @@ const (
 type ClusterClient interface {
 	// Returns the cluster as the answering server sees it. Another server may have newer information.
 	GetTopology(ctx context.Context, in *GetTopologyRequest, opts ...grpc.CallOption) (*GetTopologyResponse, error)
-	// Adds a ledger, which can never be removed, and changes only by getting a `currency_code`.
-	// Once the call has returned, every server accepts accounts and transfers in it. The call is safe to retry:
-	// the same definition again answers `existed`.
-	// Fails with ALREADY_EXISTS if another ledger has the number (`ledger_differs`) or the name
-	// (`ledger_name_taken`), and with FAILED_PRECONDITION (`too_many_ledgers`).
+	// Adds a ledger. A ledger can never be removed, and changes only by getting a `currency_code`.
+	// Once the call has returned, every server accepts accounts and transfers in it. The call is
+	// idempotent: repeating the same definition answers `existed`. Fails with ALREADY_EXISTS if
+	// another ledger has the number (`ledger_differs`) or the name (`ledger_name_taken`), and with
+	// FAILED_PRECONDITION (`too_many_ledgers`).
 	CreateLedger(ctx context.Context, in *CreateLedgerRequest, opts ...grpc.CallOption) (*CreateLedgerResponse, error)
 	// Returns all ledgers in the order of their numbers. Linearizable.
 	ListLedgers(ctx context.Context, in *ListLedgersRequest, opts ...grpc.CallOption) (*ListLedgersResponse, error)
@@ -82,7 +82,8 @@ type ClusterClient interface {
 	// stopped. Repeating the call has no effect. Fails with FAILED_PRECONDITION: `zone_unknown`, or
 	// `quorum_at_risk` if the other zones would have no majority.
 	DrainZone(ctx context.Context, in *DrainZoneRequest, opts ...grpc.CallOption) (*DrainZoneResponse, error)
-	// Lets a drained zone lead again. Leaders return one at a time, once it has stayed caught up for a while.
+	// Lets a drained zone lead units again. Leaders return one at a time, once the zone has stayed
+	// caught up for a while.
 	RestoreZone(ctx context.Context, in *RestoreZoneRequest, opts ...grpc.CallOption) (*RestoreZoneResponse, error)
 	// Adds a zone, to which servers can then be added. Fails with ALREADY_EXISTS (`zone_exists`) or
 	// FAILED_PRECONDITION (`too_many_zones`).
@@ -108,19 +109,23 @@ type ClusterClient interface {
 	// target is unhealthy, for example with a full disk. Fails with FAILED_PRECONDITION: `too_few_zones`,
 	// `too_few_cities`, `server_silent` or `no_room`.
 	BalanceUnits(ctx context.Context, in *BalanceUnitsRequest, opts ...grpc.CallOption) (*BalanceUnitsResponse, error)
-	// Chooses up to two servers that hold a full replica of all units, and so can be promoted. Fails
-	// with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`,
-	// `zone_not_allowed`, `server_silent` or `no_room`.
+	// Chooses up to two servers that hold a full replica of all units, and so can be promoted after a
+	// disaster. Fails with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION:
+	// `zone_loss_at_risk`, `quorum_at_risk`, `zone_not_allowed`, `server_silent` or `no_room`.
 	SetKeepers(ctx context.Context, in *SetKeepersRequest, opts ...grpc.CallOption) (*SetKeepersResponse, error)
 	// Sets whether a commit must survive the loss of a zone or of a city. Fails with FAILED_PRECONDITION:
 	// `city_silent`, `too_few_cities`, `change_in_flight`, `arbiter_topology` or `arbiter_unfit`.
 	Survive(ctx context.Context, in *SurviveRequest, opts ...grpc.CallOption) (*SurviveResponse, error)
-	// Servers call this of each other before an arbiter is set. It creates a few small objects in the bucket.
+	// Tests whether this server can use a bucket as the arbiter (the tie-breaker between two cities).
+	// Servers call it on each other before an arbiter is set. It creates a few small objects in the
+	// bucket.
 	ProbeArbiter(ctx context.Context, in *ProbeArbiterRequest, opts ...grpc.CallOption) (*ProbeArbiterResponse, error)
-	// Gives the first message of Ledger/WatchEvents to a server that closes a business day and lacks the unit.
+	// Returns the first message of Ledger/WatchEvents, for a server that closes a business day and
+	// has no replica of the unit.
 	RelayEvents(ctx context.Context, in *RelayEventsRequest, opts ...grpc.CallOption) (*RelayEventsResponse, error)
-	// Returns the transfers between units that have started in one unit and are not complete, oldest first.
-	// Linearizable. A crossing normally lasts a few round trips, so an old one is waiting for its other unit.
+	// Returns the cross-unit transfers (crossings) that have started in the given unit and are not
+	// complete, oldest first. Linearizable. A crossing normally lasts a few round trips, so an old
+	// one is waiting for its other unit.
 	ListOpenCrossings(ctx context.Context, in *ListOpenCrossingsRequest, opts ...grpc.CallOption) (*ListOpenCrossingsResponse, error)
 	// Returns the sums of all accounts at one consistent cut through all units. Operators and auditors get all
 	// ledgers. Other callers get the ledgers in which they are reader and writer of all codes, and may start
@@ -129,15 +134,16 @@ type ClusterClient interface {
 	// Fails with UNAVAILABLE if any unit does not answer, INVALID_ARGUMENT if the epoch does not exist yet, and
 	// NOT_FOUND (`epoch_gone`) if it has been discarded.
 	GetTrialBalance(ctx context.Context, in *GetTrialBalanceRequest, opts ...grpc.CallOption) (*GetTrialBalanceResponse, error)
-	// Sets the horizon, after which all servers delete the rows up to it. A backup job must have
-	// confirmed them; `evenkeel archive` also verifies the backup's files. The call returns once the
-	// change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
-	// `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
-	// `release_too_old` or `server_silent`.
+	// Sets the archive horizon, after which all servers delete the rows up to it. A backup job must
+	// have confirmed that it has stored those rows; `evenkeel archive` also verifies the backup's
+	// files. The call returns once the change is decided, and is safe to retry. Fails with
+	// FAILED_PRECONDITION: `horizon_goes_back`, `horizon_too_near`, `horizon_beyond_backup`,
+	// `base_differs`, `day_open`, `feed_behind`, `audit_off`, `release_too_old` or `server_silent`.
 	Archive(ctx context.Context, in *ArchiveRequest, opts ...grpc.CallOption) (*ArchiveResponse, error)
-	// Tells how far a reader of WatchEvents has stored its events, so that no horizon passes it. The cluster
-	// remembers this to within a day, for up to 32 feeds of each caller. Fails with FAILED_PRECONDITION
-	// (`too_many_feeds`), and with PERMISSION_DENIED for another caller's feed.
+	// Reports how far a reader of WatchEvents (a feed) has stored its events, so that the archive
+	// horizon does not pass it. The cluster remembers this to within a day, for up to 32 feeds of
+	// each caller. Fails with FAILED_PRECONDITION (`too_many_feeds`), and with PERMISSION_DENIED for
+	// another caller's feed.
 	ReportFeed(ctx context.Context, in *ReportFeedRequest, opts ...grpc.CallOption) (*ReportFeedResponse, error)
 }
 
@@ -375,11 +381,11 @@ func (c *clusterClient) ReportFeed(ctx context.Context, in *ReportFeedRequest, o
 type ClusterServer interface {
 	// Returns the cluster as the answering server sees it. Another server may have newer information.
 	GetTopology(context.Context, *GetTopologyRequest) (*GetTopologyResponse, error)
-	// Adds a ledger, which can never be removed, and changes only by getting a `currency_code`.
-	// Once the call has returned, every server accepts accounts and transfers in it. The call is safe to retry:
-	// the same definition again answers `existed`.
-	// Fails with ALREADY_EXISTS if another ledger has the number (`ledger_differs`) or the name
-	// (`ledger_name_taken`), and with FAILED_PRECONDITION (`too_many_ledgers`).
+	// Adds a ledger. A ledger can never be removed, and changes only by getting a `currency_code`.
+	// Once the call has returned, every server accepts accounts and transfers in it. The call is
+	// idempotent: repeating the same definition answers `existed`. Fails with ALREADY_EXISTS if
+	// another ledger has the number (`ledger_differs`) or the name (`ledger_name_taken`), and with
+	// FAILED_PRECONDITION (`too_many_ledgers`).
 	CreateLedger(context.Context, *CreateLedgerRequest) (*CreateLedgerResponse, error)
 	// Returns all ledgers in the order of their numbers. Linearizable.
 	ListLedgers(context.Context, *ListLedgersRequest) (*ListLedgersResponse, error)
@@ -399,7 +405,8 @@ type ClusterServer interface {
 	// stopped. Repeating the call has no effect. Fails with FAILED_PRECONDITION: `zone_unknown`, or
 	// `quorum_at_risk` if the other zones would have no majority.
 	DrainZone(context.Context, *DrainZoneRequest) (*DrainZoneResponse, error)
-	// Lets a drained zone lead again. Leaders return one at a time, once it has stayed caught up for a while.
+	// Lets a drained zone lead units again. Leaders return one at a time, once the zone has stayed
+	// caught up for a while.
 	RestoreZone(context.Context, *RestoreZoneRequest) (*RestoreZoneResponse, error)
 	// Adds a zone, to which servers can then be added. Fails with ALREADY_EXISTS (`zone_exists`) or
 	// FAILED_PRECONDITION (`too_many_zones`).
@@ -425,19 +432,23 @@ type ClusterServer interface {
 	// target is unhealthy, for example with a full disk. Fails with FAILED_PRECONDITION: `too_few_zones`,
 	// `too_few_cities`, `server_silent` or `no_room`.
 	BalanceUnits(context.Context, *BalanceUnitsRequest) (*BalanceUnitsResponse, error)
-	// Chooses up to two servers that hold a full replica of all units, and so can be promoted. Fails
-	// with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`,
-	// `zone_not_allowed`, `server_silent` or `no_room`.
+	// Chooses up to two servers that hold a full replica of all units, and so can be promoted after a
+	// disaster. Fails with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION:
+	// `zone_loss_at_risk`, `quorum_at_risk`, `zone_not_allowed`, `server_silent` or `no_room`.
 	SetKeepers(context.Context, *SetKeepersRequest) (*SetKeepersResponse, error)
 	// Sets whether a commit must survive the loss of a zone or of a city. Fails with FAILED_PRECONDITION:
 	// `city_silent`, `too_few_cities`, `change_in_flight`, `arbiter_topology` or `arbiter_unfit`.
 	Survive(context.Context, *SurviveRequest) (*SurviveResponse, error)
-	// Servers call this of each other before an arbiter is set. It creates a few small objects in the bucket.
+	// Tests whether this server can use a bucket as the arbiter (the tie-breaker between two cities).
+	// Servers call it on each other before an arbiter is set. It creates a few small objects in the
+	// bucket.
 	ProbeArbiter(context.Context, *ProbeArbiterRequest) (*ProbeArbiterResponse, error)
-	// Gives the first message of Ledger/WatchEvents to a server that closes a business day and lacks the unit.
+	// Returns the first message of Ledger/WatchEvents, for a server that closes a business day and
+	// has no replica of the unit.
 	RelayEvents(context.Context, *RelayEventsRequest) (*RelayEventsResponse, error)
-	// Returns the transfers between units that have started in one unit and are not complete, oldest first.
-	// Linearizable. A crossing normally lasts a few round trips, so an old one is waiting for its other unit.
+	// Returns the cross-unit transfers (crossings) that have started in the given unit and are not
+	// complete, oldest first. Linearizable. A crossing normally lasts a few round trips, so an old
+	// one is waiting for its other unit.
 	ListOpenCrossings(context.Context, *ListOpenCrossingsRequest) (*ListOpenCrossingsResponse, error)
 	// Returns the sums of all accounts at one consistent cut through all units. Operators and auditors get all
 	// ledgers. Other callers get the ledgers in which they are reader and writer of all codes, and may start
@@ -446,15 +457,16 @@ type ClusterServer interface {
 	// Fails with UNAVAILABLE if any unit does not answer, INVALID_ARGUMENT if the epoch does not exist yet, and
 	// NOT_FOUND (`epoch_gone`) if it has been discarded.
 	GetTrialBalance(context.Context, *GetTrialBalanceRequest) (*GetTrialBalanceResponse, error)
-	// Sets the horizon, after which all servers delete the rows up to it. A backup job must have
-	// confirmed them; `evenkeel archive` also verifies the backup's files. The call returns once the
-	// change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
-	// `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
-	// `release_too_old` or `server_silent`.
+	// Sets the archive horizon, after which all servers delete the rows up to it. A backup job must
+	// have confirmed that it has stored those rows; `evenkeel archive` also verifies the backup's
+	// files. The call returns once the change is decided, and is safe to retry. Fails with
+	// FAILED_PRECONDITION: `horizon_goes_back`, `horizon_too_near`, `horizon_beyond_backup`,
+	// `base_differs`, `day_open`, `feed_behind`, `audit_off`, `release_too_old` or `server_silent`.
 	Archive(context.Context, *ArchiveRequest) (*ArchiveResponse, error)
-	// Tells how far a reader of WatchEvents has stored its events, so that no horizon passes it. The cluster
-	// remembers this to within a day, for up to 32 feeds of each caller. Fails with FAILED_PRECONDITION
-	// (`too_many_feeds`), and with PERMISSION_DENIED for another caller's feed.
+	// Reports how far a reader of WatchEvents (a feed) has stored its events, so that the archive
+	// horizon does not pass it. The cluster remembers this to within a day, for up to 32 feeds of
+	// each caller. Fails with FAILED_PRECONDITION (`too_many_feeds`), and with PERMISSION_DENIED for
+	// another caller's feed.
 	ReportFeed(context.Context, *ReportFeedRequest) (*ReportFeedResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }

@@ -29,9 +29,9 @@ const (
 // 0 here.
 type FeedRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unit, sequence and side together identify a message.
+	// The unit that booked the event. `unit`, `sequence` and `side` together identify a message.
 	Unit uint32 `protobuf:"varint,1,opt,name=unit,proto3" json:"unit,omitempty"`
-	// Rises with each event of the unit, with gaps.
+	// The event's sequence number, which rises with each event of the unit, with gaps.
 	Sequence uint64 `protobuf:"fixed64,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// When the unit booked the event.
 	Timestamp uint64 `protobuf:"fixed64,3,opt,name=timestamp,proto3" json:"timestamp,omitempty"`
@@ -40,7 +40,8 @@ type FeedRow struct {
 	Kind string `protobuf:"bytes,4,opt,name=kind,proto3" json:"kind,omitempty"`
 	// "debit" or "credit": the side of the transfer that the key's account is on. A new account has none.
 	Side string `protobuf:"bytes,5,opt,name=side,proto3" json:"side,omitempty"`
-	// The account that was created, or the transfer. An expiry has its pending transfer here.
+	// The id of the account that was created, or of the transfer. For an expiry, the id of the
+	// pending transfer.
 	Id     string `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`
 	Ledger uint32 `protobuf:"varint,7,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Code   uint32 `protobuf:"varint,8,opt,name=code,proto3" json:"code,omitempty"`
@@ -51,22 +52,27 @@ type FeedRow struct {
 	UserData_32     uint32 `protobuf:"varint,12,opt,name=user_data_32,json=userData32,proto3" json:"user_data_32,omitempty"`
 	DebitAccountId  string `protobuf:"bytes,13,opt,name=debit_account_id,json=debitAccountId,proto3" json:"debit_account_id,omitempty"`
 	CreditAccountId string `protobuf:"bytes,14,opt,name=credit_account_id,json=creditAccountId,proto3" json:"credit_account_id,omitempty"`
-	// Only the key's account has its code here.
-	DebitAccountCode  uint32 `protobuf:"varint,15,opt,name=debit_account_code,json=debitAccountCode,proto3" json:"debit_account_code,omitempty"`
+	// The debit account's code. Set only if the message's key is the debit account.
+	DebitAccountCode uint32 `protobuf:"varint,15,opt,name=debit_account_code,json=debitAccountCode,proto3" json:"debit_account_code,omitempty"`
+	// The credit account's code. Set only if the message's key is the credit account.
 	CreditAccountCode uint32 `protobuf:"varint,16,opt,name=credit_account_code,json=creditAccountCode,proto3" json:"credit_account_code,omitempty"`
-	// The messages of both sides carry the amount, so a sum over this field counts it twice.
+	// The transfer's amount. The messages of both sides carry it, so a sum over this field counts it
+	// twice.
 	Amount          string `protobuf:"bytes,17,opt,name=amount,proto3" json:"amount,omitempty"`
 	RequestedAmount string `protobuf:"bytes,18,opt,name=requested_amount,json=requestedAmount,proto3" json:"requested_amount,omitempty"`
 	// The pending transfer that was posted or voided, or has expired.
 	PendingId        string `protobuf:"bytes,19,opt,name=pending_id,json=pendingId,proto3" json:"pending_id,omitempty"`
 	ExpiresTimestamp uint64 `protobuf:"fixed64,20,opt,name=expires_timestamp,json=expiresTimestamp,proto3" json:"expires_timestamp,omitempty"`
-	// What was added to the posted debits, or to the posted credits, of the key's account.
-	Debited  string `protobuf:"bytes,21,opt,name=debited,proto3" json:"debited,omitempty"`
+	// The amount added to the posted debits of the key's account.
+	Debited string `protobuf:"bytes,21,opt,name=debited,proto3" json:"debited,omitempty"`
+	// The amount added to the posted credits of the key's account.
 	Credited string `protobuf:"bytes,22,opt,name=credited,proto3" json:"credited,omitempty"`
-	// The pending balance on the account's side rose by `reserved`, and fell by `released`.
+	// The amount added to the pending balance on the account's side.
 	Reserved string `protobuf:"bytes,23,opt,name=reserved,proto3" json:"reserved,omitempty"`
+	// The amount taken from the pending balance on the account's side.
 	Released string `protobuf:"bytes,24,opt,name=released,proto3" json:"released,omitempty"`
-	// The balances of the key's account after the event. Those of the other side are empty.
+	// The first of the eight balance fields. The four on the side of the key's account hold its
+	// balances after the event, and the four of the other side are empty.
 	DebitAccountDebitsPending   string `protobuf:"bytes,25,opt,name=debit_account_debits_pending,json=debitAccountDebitsPending,proto3" json:"debit_account_debits_pending,omitempty"`
 	DebitAccountDebitsPosted    string `protobuf:"bytes,26,opt,name=debit_account_debits_posted,json=debitAccountDebitsPosted,proto3" json:"debit_account_debits_posted,omitempty"`
 	DebitAccountCreditsPending  string `protobuf:"bytes,27,opt,name=debit_account_credits_pending,json=debitAccountCreditsPending,proto3" json:"debit_account_credits_pending,omitempty"`
@@ -75,16 +81,16 @@ type FeedRow struct {
 	CreditAccountDebitsPosted   string `protobuf:"bytes,30,opt,name=credit_account_debits_posted,json=creditAccountDebitsPosted,proto3" json:"credit_account_debits_posted,omitempty"`
 	CreditAccountCreditsPending string `protobuf:"bytes,31,opt,name=credit_account_credits_pending,json=creditAccountCreditsPending,proto3" json:"credit_account_credits_pending,omitempty"`
 	CreditAccountCreditsPosted  string `protobuf:"bytes,32,opt,name=credit_account_credits_posted,json=creditAccountCreditsPosted,proto3" json:"credit_account_credits_posted,omitempty"`
-	// Only a feed with `--notes` sets the following, for a transfer with a note of its own and for an erasure.
-	// The transfer's own timestamp, which identifies the note together with `id`.
+	// The transfer's own timestamp, which identifies its note together with `id`. Only a feed with
+	// `--notes` sets the `note_` fields, for a transfer with a note of its own and for an erasure.
 	NoteTimestamp uint64 `protobuf:"fixed64,33,opt,name=note_timestamp,json=noteTimestamp,proto3" json:"note_timestamp,omitempty"`
-	// The texts are gone from the ledger. Delete your copies of them.
+	// True if the note's texts were erased from the ledger. Delete your copies of them.
 	NoteErased       bool   `protobuf:"varint,34,opt,name=note_erased,json=noteErased,proto3" json:"note_erased,omitempty"`
 	NoteReference    string `protobuf:"bytes,35,opt,name=note_reference,json=noteReference,proto3" json:"note_reference,omitempty"`
 	NoteText         string `protobuf:"bytes,36,opt,name=note_text,json=noteText,proto3" json:"note_text,omitempty"`
 	NotePartyName    string `protobuf:"bytes,37,opt,name=note_party_name,json=notePartyName,proto3" json:"note_party_name,omitempty"`
 	NotePartyAccount string `protobuf:"bytes,38,opt,name=note_party_account,json=notePartyAccount,proto3" json:"note_party_account,omitempty"`
-	// The pairs as the text of a JSON object.
+	// The note's key-value pairs, as the text of a JSON object.
 	NoteMetadata string `protobuf:"bytes,39,opt,name=note_metadata,json=noteMetadata,proto3" json:"note_metadata,omitempty"`
 	// A date such as 2026-01-31.
 	NoteValueDay  string `protobuf:"bytes,40,opt,name=note_value_day,json=noteValueDay,proto3" json:"note_value_day,omitempty"`

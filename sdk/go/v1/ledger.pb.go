@@ -41,13 +41,17 @@ const (
 	// Refuse all transfers except voids. If set at creation, the flag is permanent. Otherwise a pending
 	// transfer with a closing flag sets it, and that transfer's void or expiry clears it.
 	AccountFlag_ACCOUNT_FLAG_CLOSED AccountFlag = 32
-	// The account has a part in every unit. Excludes all other flags except `linked`. See Spread accounts.
+	// The account is sharded: it has a part in every unit. Excludes all other flags except `linked`.
+	// See Spread accounts.
 	AccountFlag_ACCOUNT_FLAG_SPREAD AccountFlag = 64
-	// At least one block of the account's debits stands. Only the server sets this flag. See `blocking_debit`.
+	// At least one block (freeze) of the account's debits is in force. Only the server sets this
+	// flag. See `blocking_debit`.
 	AccountFlag_ACCOUNT_FLAG_DEBITS_BLOCKED AccountFlag = 128
-	// At least one block of the account's credits stands. Only the server sets this flag.
+	// At least one block (freeze) of the account's credits is in force. Only the server sets this
+	// flag.
 	AccountFlag_ACCOUNT_FLAG_CREDITS_BLOCKED AccountFlag = 256
-	// At least one block of an amount stands. Only the server sets this flag. See `blocking_amount`.
+	// At least one block (freeze) of an amount is in force. Only the server sets this flag. See
+	// `blocking_amount`.
 	AccountFlag_ACCOUNT_FLAG_AMOUNT_BLOCKED AccountFlag = 512
 )
 
@@ -205,15 +209,17 @@ const (
 	// The spread account of a ledger's blocks has the code 65535, and an id whose low 64 bits are 0xb10cb10c
 	// followed by the ledger's number in 32 bits. `compliance` may create it.
 	TransferFlag_TRANSFER_FLAG_BLOCKING_DEBIT TransferFlag = 1024
-	// As `blocking_debit`, but new transfers cannot credit the block's debit account. A block may have both flags.
+	// The transfer is a block (freeze) as with `blocking_debit`, but it stops new transfers from
+	// crediting the block's debit account. A block may have both flags.
 	TransferFlag_TRANSFER_FLAG_BLOCKING_CREDIT TransferFlag = 2048
 	// Book the transfer even if the debit account lacks the money. All other rules still apply. Ordinary debits
 	// of that account then fail until credits have covered the excess. Needs the role `overdrawer`. Excludes
 	// `balancing_debit`, blocking flags, posts and voids.
 	TransferFlag_TRANSFER_FLAG_OVERDRAWING TransferFlag = 4096
-	// The transfer is a block as with `blocking_debit`, but of its amount alone, which may be more than the account
-	// has. The amount is pending until the block ends, so ordinary debits can use only what exceeds it. The account
-	// must have the flag `debits_must_not_exceed_credits`. Excludes the other two blocking flags.
+	// The transfer is a block (freeze) as with `blocking_debit`, but only of its amount, which may be
+	// more than the account has. The amount is pending until the block ends, so ordinary debits can
+	// use only what exceeds it. The account must have the flag `debits_must_not_exceed_credits`.
+	// Excludes the other two blocking flags.
 	TransferFlag_TRANSFER_FLAG_BLOCKING_AMOUNT TransferFlag = 8192
 )
 
@@ -295,8 +301,8 @@ const (
 	ErasureStatus_ERASURE_STATUS_NO_NOTE ErasureStatus = 3
 	// No transfer has this id, or none in the caller's ledgers.
 	ErasureStatus_ERASURE_STATUS_NOT_FOUND ErasureStatus = 4
-	// The transfer is behind the horizon, and the servers keep no note of it in the caller's ledgers. The
-	// backup may have one, which is not erased.
+	// The transfer is older than the archive horizon, and the servers keep no note of it in the
+	// caller's ledgers. The backup may have one, which is not erased.
 	ErasureStatus_ERASURE_STATUS_ARCHIVED ErasureStatus = 5
 )
 
@@ -547,7 +553,7 @@ const (
 	AccountStatus_ACCOUNT_STATUS_RESERVED_FLAG AccountStatus = 5
 	// `id` is 0 or missing.
 	AccountStatus_ACCOUNT_STATUS_ID_MUST_NOT_BE_ZERO AccountStatus = 6
-	// The high 64 bits of `id` are all ones, which is reserved for the ledger's own accounts.
+	// The high 64 bits of `id` are all ones, which is reserved for the ledger's internal accounts.
 	AccountStatus_ACCOUNT_STATUS_ID_MUST_NOT_BE_INT_MAX AccountStatus = 7
 	// `flags` has both balance limits, or `spread` with a flag other than `linked`.
 	AccountStatus_ACCOUNT_STATUS_FLAGS_ARE_MUTUALLY_EXCLUSIVE AccountStatus = 8
@@ -726,11 +732,13 @@ const (
 	TransferStatus_TRANSFER_STATUS_FLAGS_ARE_MUTUALLY_EXCLUSIVE TransferStatus = 7
 	// `debit_account_id` is 0 or missing. A post or void needs it only if several holds have its `pending_id`.
 	TransferStatus_TRANSFER_STATUS_DEBIT_ACCOUNT_ID_MUST_NOT_BE_ZERO TransferStatus = 8
-	// The high 64 bits of `debit_account_id` are all ones, which is reserved for the ledger's own accounts.
+	// The high 64 bits of `debit_account_id` are all ones, which is reserved for the ledger's
+	// internal accounts.
 	TransferStatus_TRANSFER_STATUS_DEBIT_ACCOUNT_ID_MUST_NOT_BE_INT_MAX TransferStatus = 9
 	// `credit_account_id` is 0 or missing.
 	TransferStatus_TRANSFER_STATUS_CREDIT_ACCOUNT_ID_MUST_NOT_BE_ZERO TransferStatus = 10
-	// The high 64 bits of `credit_account_id` are all ones, which is reserved for the ledger's own accounts.
+	// The high 64 bits of `credit_account_id` are all ones, which is reserved for the ledger's
+	// internal accounts.
 	TransferStatus_TRANSFER_STATUS_CREDIT_ACCOUNT_ID_MUST_NOT_BE_INT_MAX TransferStatus = 11
 	// The debit and the credit account are the same.
 	TransferStatus_TRANSFER_STATUS_ACCOUNTS_MUST_BE_DIFFERENT TransferStatus = 12
@@ -846,33 +854,38 @@ const (
 	TransferStatus_TRANSFER_STATUS_CREDIT_ACCOUNT_ALREADY_CLOSED TransferStatus = 66
 	// A transfer with this id was booked with another value of `ledger`.
 	TransferStatus_TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_LEDGER TransferStatus = 67
-	// An earlier attempt with this id was refused with a status that burns the id. Nothing was booked. Use a
-	// new id.
+	// An earlier attempt with this id was refused with a status that burns the id (makes it fail for
+	// good), such as `exceeds_credits`. Nothing was booked. Use a new id.
 	TransferStatus_TRANSFER_STATUS_ID_ALREADY_FAILED TransferStatus = 68
 	// The transfer is imported in a chain that spans several units. During an upgrade, it is also the answer to
 	// a transfer or chain across units that the older release cannot book. A retry may differ.
 	TransferStatus_TRANSFER_STATUS_CROSSING_CHAIN_UNSUPPORTED TransferStatus = 128
-	// A balancing or closing flag applies to a spread account, whose whole balance no single unit knows.
+	// A balancing or closing flag applies to a spread (sharded) account, whose whole balance no
+	// single unit knows.
 	TransferStatus_TRANSFER_STATUS_SPREAD_ACCOUNT_MUST_NOT_BALANCE_OR_CLOSE TransferStatus = 129
 	// A transfer with this id was booked with another note, or only one of the two has a note. An erased note
 	// equals every other.
 	TransferStatus_TRANSFER_STATUS_EXISTS_WITH_DIFFERENT_NOTE TransferStatus = 130
-	// The debit account is blocked for debits, or has a block and the transfer would close it. Burns the id.
+	// The debit account is blocked (frozen) for debits, or has a block and the transfer would close
+	// it. Burns the id.
 	TransferStatus_TRANSFER_STATUS_DEBIT_ACCOUNT_BLOCKED TransferStatus = 131
-	// The credit account is blocked for credits, or has a block and the transfer would close it. Burns the id.
+	// The credit account is blocked (frozen) for credits, or has a block and the transfer would close
+	// it. Burns the id.
 	TransferStatus_TRANSFER_STATUS_CREDIT_ACCOUNT_BLOCKED TransferStatus = 132
 	// The transfer has `blocking_debit` or `blocking_credit`, but lacks the flag `pending` or has an amount other than 0.
 	TransferStatus_TRANSFER_STATUS_BLOCK_MUST_BE_PENDING_AND_ZERO TransferStatus = 133
-	// The debit account of a block is a spread account, or its credit account is not.
+	// The transfer is a block (freeze) whose debit account is a spread account, or whose credit
+	// account is not.
 	TransferStatus_TRANSFER_STATUS_BLOCK_HAS_WRONG_ACCOUNTS TransferStatus = 134
 	// A void does not have exactly the blocking flags of its pending transfer, or a post names a block.
 	TransferStatus_TRANSFER_STATUS_PENDING_TRANSFER_HAS_DIFFERENT_BLOCKING_FLAGS TransferStatus = 135
-	// The id begins with a time a day or more before the horizon. Nothing was booked now, but a
-	// transfer with this id may have been booked before.
+	// The id begins with a time that is a day or more before the archive horizon. Nothing was booked
+	// now, but a transfer with this id may have been booked before.
 	TransferStatus_TRANSFER_STATUS_ID_TOO_OLD TransferStatus = 136
 	// A transfer with this id was booked, and is archived, so the two can't be compared.
 	TransferStatus_TRANSFER_STATUS_EXISTS_ARCHIVED TransferStatus = 137
-	// The pending transfer is from before the horizon, and is no longer pending, if it ever was.
+	// The pending transfer is from before the archive horizon, and is no longer pending, if it ever
+	// was.
 	TransferStatus_TRANSFER_STATUS_PENDING_TRANSFER_ARCHIVED TransferStatus = 138
 	// The transfer has the flag `blocking_amount`, but lacks the flag `pending` or has the amount 0.
 	TransferStatus_TRANSFER_STATUS_AMOUNT_BLOCK_MUST_BE_PENDING_AND_POSITIVE TransferStatus = 139
@@ -1082,10 +1095,11 @@ func (TransferStatus) EnumDescriptor() ([]byte, []int) {
 // An account, with the four sums of the transfers that it took part in.
 type Account struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the caller, and not 0. The high 64 bits, unless they are 0, are the party, usually a customer.
-	// A party's accounts are in one unit, where transfers between them are cheapest. Choose parties at random,
-	// because ids that start with the time put all new accounts into the same unit. The party 2^64-1 is
-	// reserved for the ledger, and 2^64-2 for spread accounts.
+	// The account's id, chosen by the caller, and not 0. The high 64 bits, unless they are 0, are the
+	// party, usually a customer. A party's accounts are in one unit, where transfers between them are
+	// cheapest. Choose parties at random, because ids that start with the time put all new accounts
+	// into the same unit. The party 2^64-1 is reserved for the ledger, and 2^64-2 for spread
+	// accounts.
 	Id []byte `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The amount reserved by pending debits. Leave all four balances empty when creating an account.
 	DebitsPending []byte `protobuf:"bytes,2,opt,name=debits_pending,json=debitsPending,proto3" json:"debits_pending,omitempty"`
@@ -1242,18 +1256,19 @@ func (x *Account) GetAvailable() []byte {
 // A movement of an amount from a debit account to a credit account.
 type Transfer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the caller, and neither 0 nor 2^128-1. Duplicates are detected fastest if ids ascend: use 48
-	// bits of milliseconds followed by 80 random bits.
+	// The transfer's id, chosen by the caller, and neither 0 nor 2^128-1. Duplicates are detected
+	// fastest if ids ascend: use 48 bits of milliseconds followed by 80 random bits.
 	Id []byte `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The account to debit. In a post or void, empty means that of the pending transfer.
+	// The account to debit. In a post or void, empty means the pending transfer's debit account.
 	DebitAccountId []byte `protobuf:"bytes,2,opt,name=debit_account_id,json=debitAccountId,proto3" json:"debit_account_id,omitempty"`
-	// The account to credit. In a post or void, empty means that of the pending transfer.
+	// The account to credit. In a post or void, empty means the pending transfer's credit account.
 	CreditAccountId []byte `protobuf:"bytes,3,opt,name=credit_account_id,json=creditAccountId,proto3" json:"credit_account_id,omitempty"`
-	// In the smallest unit of the ledger's currency, and possibly 0. For a balancing transfer it is the
-	// maximum, and reads show what was booked. For a void it is empty, 0 or the reserved amount. For a post it
-	// is how much to post, with 2^128-1 for all. A post without an amount is INVALID_ARGUMENT, so that a
-	// forgotten field cannot release a hold. To post 0, send at least one zero byte: the field is not
-	// `optional`, which older code generators lack, so an empty value is not sent.
+	// The amount, in the smallest unit of the ledger's currency. It may be 0. For a balancing
+	// transfer it is the maximum, and reads show what was booked. For a void it is empty, 0 or the
+	// reserved amount. For a post it is how much to post, with 2^128-1 for all. A post without an
+	// amount is INVALID_ARGUMENT, so that a forgotten field cannot release a hold. To post 0, send at
+	// least one zero byte: the field is not `optional`, which older code generators lack, so an empty
+	// value is not sent.
 	Amount []byte `protobuf:"bytes,4,opt,name=amount,proto3" json:"amount,omitempty"`
 	// The pending transfer that a post or void resolves. Empty in other transfers.
 	PendingId []byte `protobuf:"bytes,5,opt,name=pending_id,json=pendingId,proto3" json:"pending_id,omitempty"`
@@ -1266,10 +1281,10 @@ type Transfer struct {
 	UserData_32 uint32 `protobuf:"varint,8,opt,name=user_data_32,json=userData32,proto3" json:"user_data_32,omitempty"`
 	// The seconds from its timestamp until a pending transfer expires, or 0 for never. 0 in other transfers.
 	Timeout uint32 `protobuf:"varint,9,opt,name=timeout,proto3" json:"timeout,omitempty"`
-	// The ledger of both accounts. In a post or void, 0 means that of the pending transfer.
+	// The ledger of both accounts. In a post or void, 0 means the pending transfer's ledger.
 	Ledger uint32 `protobuf:"varint,10,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	// The kind of transfer, from 1 to 65535, as the caller defines it. In a post or void, 0 means that of the
-	// pending transfer, here and in the user data.
+	// The kind of transfer, from 1 to 65535, as the caller defines it. In a post or void, 0 means the
+	// pending transfer's value, here and in the user data.
 	Code uint32 `protobuf:"varint,11,opt,name=code,proto3" json:"code,omitempty"`
 	// The sum of TransferFlag values, at most 65535.
 	Flags uint32 `protobuf:"varint,12,opt,name=flags,proto3" json:"flags,omitempty"`
@@ -1279,8 +1294,8 @@ type Transfer struct {
 	PendingState PendingState `protobuf:"varint,14,opt,name=pending_state,json=pendingState,proto3,enum=evenkeel.v1.PendingState" json:"pending_state,omitempty"`
 	// When a pending transfer with a timeout expires, unless it is resolved before. Only set in responses.
 	ExpiresTimestamp uint64 `protobuf:"fixed64,15,opt,name=expires_timestamp,json=expiresTimestamp,proto3" json:"expires_timestamp,omitempty"`
-	// What the transfer was for. Responses have it only if the request says `notes`. A post or void without a
-	// note of its own then shows that of its pending transfer.
+	// The remittance information: what the transfer was for. Responses have it only if the request
+	// sets `notes`. A post or void without a note of its own then shows its pending transfer's note.
 	Note          *Note `protobuf:"bytes,16,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1428,30 +1443,31 @@ func (x *Transfer) GetNote() *Note {
 	return nil
 }
 
-// A note is booked atomically with its transfer and never changes, but EraseNotes can erase it. Its texts,
-// keys and values have at most 1,024 bytes of UTF-8 together, and no control characters, line separators,
-// overrides of the direction of writing, U+FFFE or U+FFFF. Characters are counted as Unicode code points. An
-// empty note is the same as none.
+// A transfer's remittance information. A note is booked atomically with its transfer and never
+// changes, but EraseNotes can erase it. Its texts, keys and values have at most 1,024 bytes of
+// UTF-8 together, and no control characters, line separators, overrides of the direction of
+// writing, U+FFFE or U+FFFF. Characters are counted as Unicode code points. An empty note is the
+// same as none.
 type Note struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// At most 35 characters, such as the number of an invoice. QueryTransfers can search for it. It need not be
-	// unique.
+	// A reference of at most 35 characters, such as the number of an invoice. QueryTransfers can
+	// search for it. It need not be unique.
 	Reference string `protobuf:"bytes,1,opt,name=reference,proto3" json:"reference,omitempty"`
-	// At most 140 characters.
+	// Free text of at most 140 characters.
 	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	// The name of the other party, at most 140 characters.
 	PartyName string `protobuf:"bytes,3,opt,name=party_name,json=partyName,proto3" json:"party_name,omitempty"`
 	// The IBAN or account number of the other party, at most 34 characters. A longer one is stored without its
 	// spaces, if it fits then.
 	PartyAccount string `protobuf:"bytes,4,opt,name=party_account,json=partyAccount,proto3" json:"party_account,omitempty"`
-	// At most 8 pairs. A key is not empty.
+	// At most 8 key-value pairs. A key must not be empty.
 	Metadata map[string]string `protobuf:"bytes,5,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// A date such as 2026-01-31. It is a label, which affects no balance.
+	// The value date, such as 2026-01-31. It is only a label, and affects no balance.
 	ValueDay string `protobuf:"bytes,6,opt,name=value_day,json=valueDay,proto3" json:"value_day,omitempty"`
-	// The note was erased, and only `value_day` is left. Only set in responses.
+	// True if the note was erased, so that only `value_day` is left. Only set in responses.
 	Erased bool `protobuf:"varint,7,opt,name=erased,proto3" json:"erased,omitempty"`
-	// The note is behind the horizon, and only the backup has it. A post or void without a note has this also
-	// if its pending transfer is archived. Only set in responses.
+	// True if the note is older than the archive horizon, so that only the backup has it. Also true
+	// for a post or void without a note whose pending transfer is archived. Only set in responses.
 	Archived      bool `protobuf:"varint,8,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1638,7 +1654,8 @@ type CreateAccountResult struct {
 	Status AccountStatus          `protobuf:"varint,1,opt,name=status,proto3,enum=evenkeel.v1.AccountStatus" json:"status,omitempty"`
 	// The account's timestamp for `created` and `exists`, and otherwise the time of the refusal.
 	Timestamp uint64 `protobuf:"fixed64,2,opt,name=timestamp,proto3" json:"timestamp,omitempty"`
-	// The status is `linked_event_failed` only because the chain was created before, with this account.
+	// True if the status is `linked_event_failed` only because the chain, with this account, was
+	// created before.
 	ChainExists   bool `protobuf:"varint,5,opt,name=chain_exists,json=chainExists,proto3" json:"chain_exists,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1702,12 +1719,14 @@ type CreateTransfersRequest struct {
 	Transfers []*Transfer `protobuf:"bytes,1,rep,name=transfers,proto3" json:"transfers,omitempty"`
 	// Put both accounts' balances after the event into each result.
 	Balances bool `protobuf:"varint,2,opt,name=balances,proto3" json:"balances,omitempty"`
-	// SubmitTransfers only: the answer may overtake others, and names its request in `message`.
+	// SubmitTransfers only: the response may overtake others, and identifies its request in
+	// `message`.
 	AnyOrder bool `protobuf:"varint,3,opt,name=any_order,json=anyOrder,proto3" json:"any_order,omitempty"`
-	// SubmitTransfers only: the message is a batch of independent transfers. Each counts as a message of its
-	// own with `any_order`, so it has its own number, fails alone, and waits only for its own units. This costs
-	// far less than separate messages. Servers that take it have `evenkeel-bundles` among the stream's response
-	// headers. A caller with a rate limit does not get that header, because single messages meet a limit more evenly.
+	// SubmitTransfers only: the message is a batch of independent transfers. Each counts as a message
+	// of its own with `any_order`, so it has its own number, fails alone, and waits only for its own
+	// units. This costs far less than separate messages. Servers that accept it have
+	// `evenkeel-bundles` among the stream's response headers. A caller with a rate limit does not get
+	// that header, because single messages meet a limit more evenly.
 	Bundle bool `protobuf:"varint,4,opt,name=bundle,proto3" json:"bundle,omitempty"`
 	// SubmitTransfers only: the W3C `traceparent` of each transfer, in their order, for the log of slow
 	// requests. It is empty for a transfer without one. Other calls send the header `traceparent`.
@@ -1854,11 +1873,13 @@ type CreateTransferResult struct {
 	// not exist, if the transfer was refused before the account was read, or if a repeated post or void does
 	// not name it.
 	DebitAccount *Balances `protobuf:"bytes,3,opt,name=debit_account,json=debitAccount,proto3" json:"debit_account,omitempty"`
-	// The same for the credit account.
+	// The credit account's balances after the transfer, if requested. Absent if the account is spread
+	// or does not exist, if the transfer was refused before the account was read, or if a repeated
+	// post or void does not name it.
 	CreditAccount *Balances `protobuf:"bytes,4,opt,name=credit_account,json=creditAccount,proto3" json:"credit_account,omitempty"`
-	// The status is `linked_event_failed` only because the chain was booked before, with this transfer. The
-	// server looks the transfer up, and gives its timestamp. One that is archived counts as booked, and has
-	// the timestamp of this answer.
+	// True if the status is `linked_event_failed` only because the chain, with this transfer, was
+	// booked before. The server looks the transfer up, and returns its timestamp. An archived
+	// transfer counts as booked, and has the timestamp of this response.
 	ChainExists   bool `protobuf:"varint,5,opt,name=chain_exists,json=chainExists,proto3" json:"chain_exists,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2000,7 +2021,7 @@ func (x *Balances) GetCreditsPosted() []byte {
 
 type LookupAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A request takes 1 to 8,190 ids.
+	// The ids of 1 to 8,190 accounts.
 	Ids [][]byte `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
 	// Return balances that include only whole transfers and chains. See Consistent reads.
 	Consistent    bool `protobuf:"varint,2,opt,name=consistent,proto3" json:"consistent,omitempty"`
@@ -2054,7 +2075,7 @@ func (x *LookupAccountsRequest) GetConsistent() bool {
 
 type LookupAccountsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Accounts come in the order of the ids.
+	// The accounts that exist, in the order of the ids.
 	Accounts      []*Account `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2099,7 +2120,7 @@ func (x *LookupAccountsResponse) GetAccounts() []*Account {
 
 type LookupTransfersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A request takes 1 to 8,190 ids.
+	// The ids of 1 to 8,190 transfers.
 	Ids [][]byte `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
 	// Return all members of a chain or none, and pending states that agree with the posts and voids. See
 	// Consistent reads.
@@ -2297,7 +2318,7 @@ func (x *EraseNoteResult) GetStatus() ErasureStatus {
 
 type LookupTransfersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Transfers come in the order of the ids.
+	// The transfers that exist, in the order of the ids.
 	Transfers     []*Transfer `protobuf:"bytes,1,rep,name=transfers,proto3" json:"transfers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2384,11 +2405,13 @@ type GetAccountTransfersRequest struct {
 	PageToken []byte `protobuf:"bytes,12,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Return the transfers' notes. A page then has at most 2,000 rows.
 	Notes bool `protobuf:"varint,13,opt,name=notes,proto3" json:"notes,omitempty"`
-	// Ask only this unit, from 1 on. Of a spread account it returns the transfers and balances of its own part,
-	// and the other units need not answer. 0 means every unit that has the account.
+	// Ask only this unit, from 1 on. For a spread (sharded) account, it returns the transfers and
+	// balances of its own part, and the other units need not answer. 0 means every unit that has the
+	// account.
 	Unit uint32 `protobuf:"varint,14,opt,name=unit,proto3" json:"unit,omitempty"`
-	// Return only the blocks that stand on the account, without reading its history. Their reasons come with
-	// `notes`. Excludes `balances`. The role `compliance` may make this call only with this field.
+	// Return only the blocks (freezes) that are in force on the account, without reading its history.
+	// Set `notes` to get their reasons. Excludes `balances`. The role `compliance` may make this call
+	// only with this field.
 	Blocks bool `protobuf:"varint,21,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	// The smallest amount, inclusive.
 	//
@@ -2671,7 +2694,7 @@ func (*GetAccountTransfersRequest_AmountMax) isGetAccountTransfersRequest_IfAmou
 
 type GetAccountTransfersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The account is as it was when this page was read.
+	// The account as it was when this page was read.
 	Account   *Account           `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	Transfers []*AccountTransfer `protobuf:"bytes,2,rep,name=transfers,proto3" json:"transfers,omitempty"`
 	// Empty on the last page.
@@ -2733,15 +2756,15 @@ func (x *GetAccountTransfersResponse) GetNextPageToken() []byte {
 
 type GetStatementsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 .. 256 ids, none of a spread account.
+	// The ids of 1 to 256 accounts. Spread (sharded) accounts are not allowed.
 	AccountIds [][]byte `protobuf:"bytes,1,rep,name=account_ids,json=accountIds,proto3" json:"account_ids,omitempty"`
-	// The query for each account, without `account_id` and `page_token`. All pages together have at most 8,190
-	// rows, or 2,000 with `notes`, and a limit of 0 divides these evenly. A page may end early once as many rows as its limit, and at
-	// least 32, have been examined.
+	// The query for each account, without `account_id` and `page_token`. All pages together have at
+	// most 8,190 rows, or 2,000 with `notes`, and a limit of 0 divides these evenly. A page may end
+	// early once as many rows as its limit, and at least 32, have been examined.
 	Query *GetAccountTransfersRequest `protobuf:"bytes,2,opt,name=query,proto3" json:"query,omitempty"`
-	// Return accounts and rows that include only whole transfers and chains. See Consistent reads. A row that
-	// is left out for this reason may be older than one that is listed, and the balances do not include it.
-	// Further pages are plain reads.
+	// Return accounts and rows that include only whole transfers and chains. See Consistent reads. A
+	// row that is left out for this reason may be older than one that is listed, and the balances do
+	// not include it. Further pages are ordinary reads.
 	Consistent    bool `protobuf:"varint,3,opt,name=consistent,proto3" json:"consistent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2800,7 +2823,8 @@ func (x *GetStatementsRequest) GetConsistent() bool {
 
 type GetStatementsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the order of the ids. Pass a `next_page_token` to GetAccountTransfers to continue.
+	// The first page of each account, in the order of the ids. Pass a `next_page_token` to
+	// GetAccountTransfers to continue.
 	Statements    []*GetAccountTransfersResponse `protobuf:"bytes,1,rep,name=statements,proto3" json:"statements,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2846,10 +2870,11 @@ func (x *GetStatementsResponse) GetStatements() []*GetAccountTransfersResponse {
 type AccountTransfer struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Transfer *Transfer              `protobuf:"bytes,1,opt,name=transfer,proto3" json:"transfer,omitempty"`
-	// When the unit of the account, or of this part of a spread account, booked the transfer. On the credit side of a
-	// transfer between units that is after its timestamp.
+	// When the transfer was booked by the account's unit, or for a spread (sharded) account by the
+	// unit of the part it used. On the credit side of a transfer between units, that is later than
+	// the transfer's `timestamp`.
 	BookedTimestamp uint64 `protobuf:"fixed64,2,opt,name=booked_timestamp,json=bookedTimestamp,proto3" json:"booked_timestamp,omitempty"`
-	// The account's balances after the transfer are there only if asked for.
+	// The account's balances after the transfer. Only set if the request has `balances`.
 	Balances      *Balances `protobuf:"bytes,3,opt,name=balances,proto3" json:"balances,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2969,7 +2994,8 @@ type GetAccountBalanceResponse struct {
 	Final bool `protobuf:"varint,3,opt,name=final,proto3" json:"final,omitempty"`
 	// The available balance, as in Account.
 	Available []byte `protobuf:"bytes,4,opt,name=available,proto3" json:"available,omitempty"`
-	// The account's flags `closed` and `debits_blocked`, as in Account. A past time has neither.
+	// The account's flags `closed` and `debits_blocked`, as in Account. Neither is set for a past
+	// time.
 	Flags         uint32 `protobuf:"varint,5,opt,name=flags,proto3" json:"flags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3083,8 +3109,8 @@ type QueryAccountsRequest struct {
 	Limit uint32 `protobuf:"varint,9,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The previous page's `next_page_token`, or empty for the first page.
 	PageToken []byte `protobuf:"bytes,10,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Query only this unit, or all units if 0. A single unit lists every spread account, with the balances of
-	// its own part.
+	// Query only this unit, or all units if 0. A single unit lists every spread (sharded) account,
+	// with the balances of its own part.
 	Unit uint32 `protobuf:"varint,11,opt,name=unit,proto3" json:"unit,omitempty"`
 	// Return the balances as of this time, inclusive, and leave out accounts that were created later. The flags
 	// are the current ones. Requires `unit`. 0 means now.
@@ -3304,7 +3330,8 @@ func (*QueryAccountsRequest_Code) isQueryAccountsRequest_IfCode() {}
 
 type QueryAccountsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The ledger's own accounts are left out: they have ids with all of the high 64 bits set.
+	// The matching accounts. The ledger's internal accounts, whose ids have all of the high 64 bits
+	// set, are left out.
 	Accounts []*Account `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	// Empty on the last page.
 	NextPageToken []byte `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -3416,15 +3443,15 @@ type QueryTransfersRequest struct {
 	PageToken []byte `protobuf:"bytes,13,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Return the transfers' notes. A page then has at most 2,000 rows.
 	Notes bool `protobuf:"varint,14,opt,name=notes,proto3" json:"notes,omitempty"`
-	// Only transfers whose own note has exactly this reference, and is not erased. Their order, and the bounds
-	// of time, then go by the transfer's `timestamp`.
+	// Only transfers whose own note has exactly this reference, and is not erased. The order and the
+	// time bounds then use the transfer's `timestamp` instead of `booked_timestamp`.
 	//
 	// Types that are valid to be assigned to IfReference:
 	//
 	//	*QueryTransfersRequest_Reference
 	IfReference isQueryTransfersRequest_IfReference `protobuf_oneof:"if_reference"`
-	// Ask only this unit, from 1 on, for the transfers whose home unit it is. The other units need not answer.
-	// 0 means all units.
+	// Ask only this unit, from 1 on, for the transfers whose home unit it is (see Units). The other
+	// units need not answer. 0 means all units.
 	Unit          uint32 `protobuf:"varint,16,opt,name=unit,proto3" json:"unit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3780,7 +3807,8 @@ func (x *QueryTransfersResponse) GetNextPageToken() []byte {
 type QueriedTransfer struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Transfer *Transfer              `protobuf:"bytes,1,opt,name=transfer,proto3" json:"transfer,omitempty"`
-	// When the debit account's unit booked the transfer. For one between units that is a little after its timestamp.
+	// When the debit account's unit booked the transfer. For a transfer between units, that is a
+	// little later than its `timestamp`.
 	BookedTimestamp uint64 `protobuf:"fixed64,2,opt,name=booked_timestamp,json=bookedTimestamp,proto3" json:"booked_timestamp,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -3832,7 +3860,7 @@ func (x *QueriedTransfer) GetBookedTimestamp() uint64 {
 
 type WatchEventsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Units are numbered from 1. GetTopology says how many there are.
+	// The unit to watch. Units are numbered from 1, and GetTopology says how many there are.
 	Unit uint32 `protobuf:"varint,1,opt,name=unit,proto3" json:"unit,omitempty"`
 	// Start after this time, at most 2^63-1. 0 starts with the first event.
 	AfterTimestamp uint64 `protobuf:"fixed64,2,opt,name=after_timestamp,json=afterTimestamp,proto3" json:"after_timestamp,omitempty"`
@@ -3915,13 +3943,14 @@ func (x *WatchEventsRequest) GetNotes() bool {
 
 type WatchEventsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A message has at least one event, unless it says `caught_up`.
+	// The next events. There is at least one, unless `caught_up` is set.
 	Events []*Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	// True if the stream has now sent all that the unit had acknowledged when the stream was opened, or when
 	// this was last true. The unit's leader confirms it. A reader that keeps up gets it about once a second.
 	CaughtUp bool `protobuf:"varint,2,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
-	// May come with `caught_up`, at most once an hour, if the stream has passed rows after its last event, such
-	// as those outside the caller's grants. Resume with this cursor, or a horizon may pass that of the event.
+	// A cursor beyond the stream's last event, if the stream has skipped rows since, such as those
+	// outside the caller's grants. It may come with `caught_up`, at most once an hour. Resume with
+	// this cursor, because the archive horizon may pass the last event's cursor.
 	Cursor        []byte `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3985,10 +4014,10 @@ type Event struct {
 	Timestamp uint64 `protobuf:"fixed64,2,opt,name=timestamp,proto3" json:"timestamp,omitempty"`
 	// Pass this to WatchEvents to resume after this event.
 	Cursor []byte `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// ACCOUNT_CREATED has the account, without balances, and with the flags that it has now. A spread account makes an event
-	// in every unit.
+	// For ACCOUNT_CREATED: the account, without balances, and with the flags that it has now. A
+	// spread (sharded) account makes an event in every unit.
 	Account *Account `protobuf:"bytes,4,opt,name=account,proto3" json:"account,omitempty"`
-	// TRANSFER, PENDING, POSTED and VOIDED have the transfer, with the amount that was booked.
+	// For TRANSFER, PENDING, POSTED and VOIDED: the transfer, with the amount that was booked.
 	Transfer *Transfer `protobuf:"bytes,5,opt,name=transfer,proto3" json:"transfer,omitempty"`
 	// The requested amount, if it differs from the booked one. For a transfer between units only the unit where
 	// it started reports it, except that both do for a balancing member of a chain.
@@ -3997,24 +4026,26 @@ type Event struct {
 	//
 	//	*Event_RequestedAmount
 	GivenRequestedAmount isEvent_GivenRequestedAmount `protobuf_oneof:"given_requested_amount"`
-	// POSTED, VOIDED and EXPIRED have the pending transfer, in its new state.
+	// For POSTED, VOIDED and EXPIRED: the pending transfer, in its new state.
 	PendingTransfer *Transfer `protobuf:"bytes,7,opt,name=pending_transfer,json=pendingTransfer,proto3" json:"pending_transfer,omitempty"`
 	// Which sides of the transfer this unit holds.
 	Side EventSide `protobuf:"varint,8,opt,name=side,proto3,enum=evenkeel.v1.EventSide" json:"side,omitempty"`
 	// The debit account's balances after the event. Absent if another unit holds the account. For a spread
 	// account they are those of this unit's part.
 	DebitAccount *Balances `protobuf:"bytes,9,opt,name=debit_account,json=debitAccount,proto3" json:"debit_account,omitempty"`
-	// The same for the credit account.
+	// The credit account's balances after the event. Absent if another unit holds the account. For a
+	// spread account they are the balances of this unit's part.
 	CreditAccount *Balances `protobuf:"bytes,10,opt,name=credit_account,json=creditAccount,proto3" json:"credit_account,omitempty"`
 	// The debit account's code, user data, time of creation and current flags, without balances.
 	DebitAccountRecord *Account `protobuf:"bytes,11,opt,name=debit_account_record,json=debitAccountRecord,proto3" json:"debit_account_record,omitempty"`
-	// The same for the credit account.
+	// The credit account's code, user data, time of creation and current flags, without balances.
 	CreditAccountRecord *Account `protobuf:"bytes,12,opt,name=credit_account_record,json=creditAccountRecord,proto3" json:"credit_account_record,omitempty"`
-	// NOTE_ERASED has the id of the transfer whose note was erased.
+	// For NOTE_ERASED: the id of the transfer whose note was erased.
 	TransferId []byte `protobuf:"bytes,13,opt,name=transfer_id,json=transferId,proto3" json:"transfer_id,omitempty"`
-	// NOTE_ERASED has the timestamp of that transfer, which tells it from one with the same id in another unit.
+	// For NOTE_ERASED: the transfer's timestamp, which distinguishes it from a transfer with the same
+	// id in another unit.
 	TransferTimestamp uint64 `protobuf:"fixed64,14,opt,name=transfer_timestamp,json=transferTimestamp,proto3" json:"transfer_timestamp,omitempty"`
-	// NOTE_ERASED has the ledger of that transfer.
+	// For NOTE_ERASED: the transfer's ledger.
 	Ledger        uint32 `protobuf:"varint,15,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -108,7 +108,7 @@ const (
 //
 // ## Consistent reads
 //
-// A plain read includes everything that was acknowledged before it began. It reads each unit at a different
+// An ordinary read includes everything that was acknowledged before it began. It reads each unit at a different
 // moment, however, and so may show one side of a transfer or a part of a chain. With `consistent`, the answer
 // contains only whole transfers and chains, together with all that they depend on. Of two unrelated transfers
 // that are both booked during the call, it may contain only the later one.
@@ -129,7 +129,7 @@ const (
 // A chain is a sequence of events with the flag `linked`, ended by the first event without it, all in one
 // request. It succeeds or fails as a whole. Its members are applied in order, and each sees the effects of
 // those before it. If a member fails, it gets its own status and all others get `linked_event_failed`.
-// Nothing of the chain remains, except that the failed member's status may burn its id.
+// Nothing of the chain remains, except that the failed member's status may burn its id (see TransferStatus).
 //
 // `exists` also stops a chain. A chain that has been booked therefore answers a retry with `exists` for its
 // first member and `linked_event_failed` for the others. Servers retry among themselves, so a client's first
@@ -212,9 +212,9 @@ type LedgerClient interface {
 	// Returns the transfers of one account in order of booking, optionally with the balances after each, and
 	// the account as of the same moment. Linearizable and paged.
 	GetAccountTransfers(ctx context.Context, in *GetAccountTransfersRequest, opts ...grpc.CallOption) (*GetAccountTransfersResponse, error)
-	// Returns the first page of GetAccountTransfers for each of many accounts, at a fraction of the cost of
-	// separate calls. Accounts that do not exist are left out. Each account is read at a different moment
-	// unless the request is `consistent`.
+	// Returns the first page of GetAccountTransfers for each of many accounts, at a fraction of the
+	// cost of separate calls. Accounts that do not exist are left out. Each account is read at a
+	// different moment unless the request is `consistent`.
 	GetStatements(ctx context.Context, in *GetStatementsRequest, opts ...grpc.CallOption) (*GetStatementsResponse, error)
 	// Returns an account's balances now, or at any time since its creation. Linearizable.
 	GetAccountBalance(ctx context.Context, in *GetAccountBalanceRequest, opts ...grpc.CallOption) (*GetAccountBalanceResponse, error)
@@ -456,7 +456,7 @@ func (c *ledgerClient) EraseNotes(ctx context.Context, in *EraseNotesRequest, op
 //
 // ## Consistent reads
 //
-// A plain read includes everything that was acknowledged before it began. It reads each unit at a different
+// An ordinary read includes everything that was acknowledged before it began. It reads each unit at a different
 // moment, however, and so may show one side of a transfer or a part of a chain. With `consistent`, the answer
 // contains only whole transfers and chains, together with all that they depend on. Of two unrelated transfers
 // that are both booked during the call, it may contain only the later one.
@@ -477,7 +477,7 @@ func (c *ledgerClient) EraseNotes(ctx context.Context, in *EraseNotesRequest, op
 // A chain is a sequence of events with the flag `linked`, ended by the first event without it, all in one
 // request. It succeeds or fails as a whole. Its members are applied in order, and each sees the effects of
 // those before it. If a member fails, it gets its own status and all others get `linked_event_failed`.
-// Nothing of the chain remains, except that the failed member's status may burn its id.
+// Nothing of the chain remains, except that the failed member's status may burn its id (see TransferStatus).
 //
 // `exists` also stops a chain. A chain that has been booked therefore answers a retry with `exists` for its
 // first member and `linked_event_failed` for the others. Servers retry among themselves, so a client's first
@@ -560,9 +560,9 @@ type LedgerServer interface {
 	// Returns the transfers of one account in order of booking, optionally with the balances after each, and
 	// the account as of the same moment. Linearizable and paged.
 	GetAccountTransfers(context.Context, *GetAccountTransfersRequest) (*GetAccountTransfersResponse, error)
-	// Returns the first page of GetAccountTransfers for each of many accounts, at a fraction of the cost of
-	// separate calls. Accounts that do not exist are left out. Each account is read at a different moment
-	// unless the request is `consistent`.
+	// Returns the first page of GetAccountTransfers for each of many accounts, at a fraction of the
+	// cost of separate calls. Accounts that do not exist are left out. Each account is read at a
+	// different moment unless the request is `consistent`.
 	GetStatements(context.Context, *GetStatementsRequest) (*GetStatementsResponse, error)
 	// Returns an account's balances now, or at any time since its creation. Linearizable.
 	GetAccountBalance(context.Context, *GetAccountBalanceRequest) (*GetAccountBalanceResponse, error)
