@@ -25,7 +25,7 @@ describe('the leader checks its quorum', () => {
     expect(c.status(1)).toMatchObject({ role: 'follower', term: 1, leader: 0 });
   });
 
-  it('C145 a leader that is slow to speak is followed for as long as patience says, one that is dead is not', () => {
+  it('C145 a slow leader is followed until the adaptive timeout ends, a dead one is not', () => {
     const ticksUntil = (c: Cluster, isSo: () => boolean): number => {
       let ticks = 0;
       for (; !isSo() && ticks < 1_000; ticks++) c.tick(1, [2, 3]);
@@ -44,7 +44,7 @@ describe('the leader checks its quorum', () => {
     }
   });
 
-  it('C145 a leader whose peers are slow to speak waits for a quorum as long as patience says', () => {
+  it('C145 a leader with slow peers waits for a quorum until the adaptive timeout ends', () => {
     const c = new Cluster();
     c.elect(1);
     c.node(1).raft.setAdaptiveTimeout(300);

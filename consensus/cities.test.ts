@@ -5,7 +5,7 @@ import { Cluster } from './testing/cluster.ts';
 
 const VOTERS = [1, 2, 3];
 
-/** Server 1 leads, and servers 3 and 4 stand in the other city. Server 4 is no member yet. */
+/** Server 1 leads, and servers 3 and 4 are in the other city. Server 4 is no member yet. */
 function twoCities() {
   const cluster = new Cluster({
     size: 4,
@@ -71,7 +71,7 @@ describe('commits in two cities', () => {
     expect(cluster.status(3).membership).toMatchObject({ voters: [1, 3], inTwoCities: true });
   });
 
-  it('never rest on members of one city, and on one of unknown city only with all others', () => {
+  it('never depend on members of one city, and on one of unknown city only with all others', () => {
     const reached = (id: number) => [9, 8, 5][id - 1]!;
     expect(reachedInTwoCities(VOTERS, reached, () => 0)).toBe(0);
     expect(reachedInTwoCities(VOTERS, reached, (id) => (id === 2 ? UNKNOWN_ZONE : 0))).toBe(5);
@@ -84,7 +84,7 @@ describe('commits in two cities', () => {
   });
 });
 
-describe('a peer that commits do without', () => {
+describe('a peer that no commit waits for', () => {
   /** The acks of `slow` come late, and entry a is committed. The result lists what it is sent. */
   function outpaced(slow: number) {
     const { cluster } = twoCities();
@@ -105,7 +105,7 @@ describe('a peer that commits do without', () => {
     return { cluster, propose, sent };
   }
 
-  it('C147 gets what has gathered every second tick, if it is in another city', () => {
+  it('C147 gets the accumulated entries every second tick, if it is in another city', () => {
     const { cluster, propose, sent } = outpaced(3);
     propose('b', 'c');
     cluster.tick();

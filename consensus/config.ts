@@ -3,15 +3,15 @@ import { membersOf, whyInvalid } from './membership.ts';
 import { type RaftConfig, SERVER_ID_MAX } from './types.ts';
 
 /**
- * Other cores can answer reads on a lease. Whoever asks for one must not believe to have it, so
- * this returns why such a setting is refused, and null for any other.
+ * Returns why a setting whose name mentions a lease is refused, or null for any other name. Other
+ * Raft libraries offer lease-based reads, and nobody must believe that this one does.
  */
 export function whyNoLease(name: string): string | null {
   if (!/lease/i.test(name)) return null;
   return 'there are no leases: they trust clocks, and fail when a process stands still; a majority confirms every read';
 }
 
-/** Refuses settings that are unsafe together, before the first message. */
+/** Throws an `InvariantError` for settings that are invalid, or unsafe in combination. */
 export function checkConfig(config: RaftConfig): void {
   const { self, membership } = config;
   for (const name of Object.keys(config)) {
@@ -36,7 +36,7 @@ export function checkConfig(config: RaftConfig): void {
     config.heartbeatTicks * 2 <= config.voteRefusalTicks,
     'heartbeatTicks is over half of voteRefusalTicks',
   );
-  // A candidate must find that the others' refusal has expired.
+  // When a follower campaigns, the other voters must have stopped refusing votes.
   invariant(
     config.voteRefusalTicks < config.candidacyTicksMin,
     'candidacyTicksMin is not above voteRefusalTicks',
@@ -49,7 +49,7 @@ export function checkConfig(config: RaftConfig): void {
     config.preVoteRetryTicks <= config.candidacyTicksMin,
     'preVoteRetryTicks is above candidacyTicksMin',
   );
-  // A full append could never leave otherwise.
+  // Otherwise an append of maximum size could never be sent.
   invariant(
     config.maxAppendBytes <= config.maxInflightBytes,
     'maxAppendBytes is above maxInflightBytes',

@@ -1,6 +1,6 @@
 /**
- * `Core` is the state of one replica with its outboxes. The rules of the protocol lie in the files
- * that work on it: roles, election, replication, reads and transfer.
+ * The mutable state of one Raft replica. The protocol's rules are functions over it, in a file for
+ * each subject.
  */
 import { isUpToDate, RaftLog } from './log.ts';
 import { voterSetsOf, votersOf } from './membership.ts';
@@ -19,51 +19,65 @@ import type {
 } from './types.ts';
 
 /**
- * A read waits at the leader. `from` is the leader itself or the follower that forwarded the read.
+ * A linearizable read that is waiting at the leader. `from` is the leader itself or the follower
+ * that forwarded it.
  */
 export interface ReadRequest {
   readonly from: ServerId;
   readonly context: number;
 }
 
-/** One round of heartbeats confirms all these reads, which may then be served at `index`. */
+/**
+ * A batch of reads that one round of heartbeats confirms (ReadIndex). They may then be served at
+ * `index`.
+ */
 interface ReadRound {
   readonly round: number;
   readonly index: number;
   readonly requests: readonly ReadRequest[];
 }
 
-/** A replica in doubt insists on `held` for so many times `voteRefusalTicks` after its start. */
+/**
+ * How long a replica with an unconfirmed log tail refuses to vote for logs that don't reach that
+ * tail, in multiples of `voteRefusalTicks` since its start.
+ */
 const DOUBT_TIMEOUTS = 7;
 
+/**
+ * Describes log entries that a replica's disk has lost, and that the replica may have acknowledged.
+ */
 export interface Loss {
-  /** The log never went beyond this place. Null means that the place is unknown. */
+  /** An upper bound of the log's end before the loss, or null if unknown. */
   readonly held: LogPosition | null;
-  /** The lost entries may never have been durable (recover.ts). */
+  /** Whether the loss is only an unconfirmed log tail: entries that may never have been durable. */
   readonly isInDoubt?: boolean;
 }
 
-/** A replica that lost a part of its log remembers what it waits for. */
+/**
+ * The state of a replica that has lost part of its log, and is fetching it again from the leader.
+ */
 export interface Recovery extends Loss {
   /**
-   * The leader of the term at the start may count acks from before the loss. Leaders of later terms
-   * count none.
+   * The replica's term when it started. That term's leader may still count acks from before the
+   * loss, but leaders of later terms don't.
    */
   readonly startTerm: number;
-  /** Each start draws another context, so that answers to an earlier start are ignored. */
+  /** A random id for this run of the process, so that replies to an earlier run are ignored. */
   readonly context: number;
-  /**
-   * The replica is whole once it holds the log of the leader of `term` up to `index`. Both are 0
-   * until a leader has answered.
-   */
+  /** The term of the leader that has set the recovery goal `index`, or 0 until one has. */
   term: number;
+  /**
+   * The recovery goal: the replica has recovered once it durably holds the leader's log up to this
+   * index. 0 until a leader has replied.
+   */
   index: number;
 }
 
+/** The state of one Raft replica, and the output that it has not handed out yet. */
 export interface Core {
   config: RaftConfig;
   readonly self: ServerId;
-  /** A joint membership has two sets of voters, any other has one. */
+  /** The sets of voters that each need a majority: 2 in a joint membership, otherwise 1. */
   voterSets: VoterSets;
   readonly log: RaftLog;
 
@@ -73,60 +87,73 @@ export interface Core {
   leader: ServerId;
 
   /**
-   * `candidacyElapsed` counts the ticks since this replica last had a reason not to campaign. It
-   * campaigns after `candidacyTicks`.
+   * The election timer: ticks since it was last reset. The replica campaigns when it reaches
+   * `candidacyTicks`.
    */
   candidacyElapsed: number;
+  /** The current randomized election timeout, or the delay until a pre-vote is retried. */
   candidacyTicks: number;
   /**
-   * Where peers are slow, this many ticks are added to the candidacy timeout of a follower that has
-   * a leader, and to the time in which a leader must hear a quorum.
+   * Extra ticks to wait while peers are known to be slow. They are added to the election timeout of
+   * a follower that has a leader, and to the leader's CheckQuorum interval.
    */
   adaptiveTicks: number;
   /**
-   * A voter refuses candidates for some ticks after it heard a leader. Granted votes restart the
-   * candidacy timeout, but not this count.
+   * Ticks since a leader was last heard. Candidates are refused while it is below
+   * `voteRefusalTicks`. Unlike the election timer, it is not reset by granting a vote.
    */
   leaderElapsed: number;
-  /** Each pre-vote since a leader was last heard makes the wait for the next one longer. */
+  /**
+   * Pre-vote rounds since the last message from a leader or the last candidacy. Drives the
+   * exponential backoff of retries.
+   */
   preVoteAttempts: number;
   readonly votes: Map<ServerId, boolean>;
 
   /**
-   * A leader keeps one entry for each member, itself included, sorted by id, and for members on
-   * their way out until they can know. Messages are sent in this order. Other roles keep none.
+   * The leader's replication state for each member, itself included, and for removed members until
+   * they can know of their removal. Sorted by id, which is the order of sending. Empty in other
+   * roles.
    */
   progress: Progress[];
   /**
-   * A leader begins its term with an empty entry at this index, so that all entries from here on
-   * are of its term.
+   * The index of the empty entry with which this leader began its term. All entries from it on are
+   * of that term.
    */
   termStart: number;
-  /** The leader's city keeps up if it can commit this index by itself at the next look. */
+  /**
+   * The leader's last index at the previous check of its city (region). If the city's replicas
+   * alone can commit it by the next check, `cityKeepsUp` is set.
+   */
   cityDueIndex: number;
+  /**
+   * Whether replicas in the leader's own city (region) commit quickly enough without remote ones.
+   */
   cityKeepsUp: boolean;
   quorumElapsed: number;
   uncommittedBytes: number;
   /** The server that leadership is being transferred to, or 0. */
   transferee: ServerId;
   transferElapsed: number;
-  /** While this is true, a leader does not end a joint membership. */
+  /** Whether the leader postpones leaving a committed joint membership (see `Raft.holdJoint`). */
   holdsJoint: boolean;
   readsQueued: ReadRequest[];
   readRounds: ReadRound[];
-  /** The number of the latest round of reads only rises. */
+  /** The number of the latest ReadIndex round. It never decreases. */
   readRound: number;
 
-  /** The shell forbids to campaign while its server is sick. */
+  /** Whether the replica may campaign. The caller clears this while its server is unhealthy. */
   eligible: boolean;
-  /** Null unless this replica may lack entries that it once acknowledged. */
+  /**
+   * The recovery state while this replica may be missing entries that it once acknowledged, and
+   * otherwise null.
+   */
   recovery: Recovery | null;
-  /** The log is known to equal that of this term's leader up to this index. */
+  /** The index up to which this log is known to match that of the current term's leader. */
   matched: number;
 
   /**
-   * Reads that were forwarded to the leader count as lost from the tick `deadline` on. The oldest
-   * stands first.
+   * Reads that were forwarded to the leader, oldest first. Each is dropped at its `deadline` tick.
    */
   readsForwarded: { readonly context: number; readonly deadline: number }[];
   ticks: number;
@@ -135,10 +162,10 @@ export interface Core {
   sendAfterDurable: Message[];
   reads: { readonly context: number; readonly index: number }[];
   readsDropped: number[];
-  /** The next `Output` hands out this snapshot. */
+  /** An accepted snapshot that the next output hands out for installation, or null. */
   snapshot: SnapshotMark | null;
   recovered: boolean;
-  /** The hard state as the last `Output` handed it out. */
+  /** The hard state that was last handed out to be written. */
   saved: HardState;
 }
 
@@ -213,8 +240,8 @@ export function isVoter(core: Core, id: ServerId): boolean {
 }
 
 /**
- * Whether this replica may campaign. A voter whose removal is not committed may do so too, for
- * servers that have not got the removal may need it as their leader. A replica that lacks a part of
+ * Whether this replica may campaign. A voter whose removal is not committed may, because servers
+ * that don't have the removal yet may need it as their leader. A replica that is missing part of
  * its log may not.
  */
 export function isPromotable(core: Core): boolean {
@@ -224,12 +251,19 @@ export function isPromotable(core: Core): boolean {
   return votes && core.eligible && (!mayLack || hasDoubtExpired(core)) && !log.restoring;
 }
 
+/**
+ * Whether a replica with an unconfirmed log tail has waited long enough, and now votes and
+ * campaigns by the log that it has.
+ */
 export function hasDoubtExpired({ recovery, ticks, config }: Core): boolean {
   const endTick = (config.ticks ?? 0) + DOUBT_TIMEOUTS * config.voteRefusalTicks;
   return recovery?.isInDoubt === true && ticks >= endTick;
 }
 
-/** Whether a log that ends at `index` goes as far as that of this replica ever did. */
+/**
+ * Whether the log up to `index` is at least as up to date as it can have been before it lost
+ * entries. False if that position is unknown.
+ */
 export function reachesHeld({ held }: Recovery, log: RaftLog, index: number): boolean {
   return held !== null && isUpToDate(log.term(index), index, held.term, held.index);
 }
@@ -248,7 +282,10 @@ export function commitTo(core: Core, index: number): boolean {
   return true;
 }
 
-/** A leader must not serve reads before it has committed an entry of its own term. */
+/**
+ * Whether this replica leads and has committed an entry of its own term. It must not serve reads
+ * before.
+ */
 export function ownTermCommitted(core: Core): boolean {
   return core.role === 'leader' && core.log.commit >= core.termStart;
 }

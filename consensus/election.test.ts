@@ -203,7 +203,7 @@ describe('elections', () => {
     moved.raft.step(heartbeat(3, 2));
     moved.raft.step(timeoutNow(3, 2));
     moved.pump();
-    // This is the vote of term 1.
+    // The vote of term 1.
     moved.sync(1);
     moved.raft.step(voteReply(2, 3, true));
     expect(moved.status()).toMatchObject({ role: 'candidate', term: 3 });
@@ -290,7 +290,7 @@ describe('elections', () => {
         hard: { term: 2, vote: 3, commit: 0 },
       }),
     });
-    // Server 3 refuses, for its log is newer.
+    // Server 3 refuses, because its log is newer.
     c.elect(1);
     expect(c.status(1)).toMatchObject({ role: 'leader', term: 3 });
     c.tick(20);

@@ -1,4 +1,6 @@
-/** Campaigns and votes, as in Raft's thesis (3.4, 3.6.1, 4.2.3, 9.6). */
+/**
+ * Leader election with pre-vote and CheckQuorum, as in the Raft thesis (3.4, 3.6.1, 4.2.3, 9.6).
+ */
 import { type Core, isPromotable, isVoter, progressOf, trace } from './core.ts';
 import { isUpToDate } from './log.ts';
 import { votersOf } from './membership.ts';
@@ -7,7 +9,10 @@ import { reachesWhatWasHeld } from './recover.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
 import type { PreVote, PreVoteReply, ServerId, Vote, VoteReply } from './types.ts';
 
-/** A pre-candidate asks whether it would win before it disturbs anybody with a new term. */
+/**
+ * Starts a pre-vote: asks the voters whether this replica would win, without incrementing the term,
+ * so that it can't disrupt a healthy leader.
+ */
 export function preCampaign(core: Core): void {
   if (core.role === 'leader' || !isPromotable(core)) return;
   becomePreCandidate(core);
@@ -33,9 +38,11 @@ export function preCampaign(core: Core): void {
 }
 
 /**
- * A candidate asks for votes in the next term. The requests wait for the disk like its own vote,
- * unlike etcd's: they may count entries that are not durable yet. A candidate that crashed and lost
- * these, with the new term, could collect the votes later with a shorter log.
+ * Starts an election in the next term. `forced` makes voters grant it although they hear a leader.
+ *
+ * Unlike in etcd, the vote requests are sent only after the disk write, because they may advertise
+ * entries that are not durable yet. A candidate that crashed and lost those entries, along with the
+ * new term, could otherwise collect the votes later with a shorter log.
  */
 export function campaign(core: Core, forced: boolean): void {
   if (core.role === 'leader' || !isPromotable(core)) return;
@@ -62,8 +69,8 @@ export function campaign(core: Core, forced: boolean): void {
 }
 
 /**
- * A pre-vote waits for answers for about one round trip between cities, then for twice that, up to
- * the candidacy timeout.
+ * Returns the ticks until a pre-vote is retried: an exponential backoff with jitter, from about one
+ * round trip between regions up to the election timeout.
  */
 function retryTicks(core: Core): number {
   const { preVoteRetryTicks, candidacyTicksMax, random } = core.config;
@@ -73,8 +80,9 @@ function retryTicks(core: Core): number {
 }
 
 /**
- * A voter that hears a leader ignores candidates, so that one which was cut off brings no healthy
- * leader down. The leader itself may ask again after it has lost office.
+ * Whether to ignore a vote or pre-vote request because a leader was heard recently (leader
+ * stickiness), so that a partitioned server can't depose it. Forced votes, and requests from that
+ * leader itself, are not ignored.
  */
 export function refusesCampaigns(core: Core, message: PreVote | Vote): boolean {
   if (message.type === 'vote' && message.forced) return false;
@@ -88,8 +96,8 @@ export function hearsLeader(core: Core): boolean {
 }
 
 /**
- * `Raft.step` has compared the terms: a vote is of this replica's term, and a pre-vote may be ahead
- * of it.
+ * Grants or refuses a vote or pre-vote. `Raft.step` has compared the terms: a vote is for this
+ * replica's term, and a pre-vote may be for a later one.
  */
 export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
   const { log } = core;
@@ -106,8 +114,8 @@ export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
   const { self } = core;
   const to = message.from;
   if (message.type === 'preVote') {
-    // A pre-vote promises nothing, yet its answer waits for the disk: a server that cannot write
-    // could not vote either.
+    // A pre-vote promises nothing, but its reply still waits for the disk: a server that cannot
+    // write could not vote either.
     core.sendAfterDurable.push({ type: 'preVoteReply', from: self, to, term, granted });
     return;
   }
@@ -120,8 +128,9 @@ export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
 }
 
 /**
- * Two candidates of one term may have split the vote, which would cost a whole candidacy timeout
- * more. The one with the better log, or else with the lower id, asks again soon, and the other waits.
+ * Resolves a split vote between two candidates of one term, which would otherwise cost a whole
+ * election timeout. The one with the better log, or else the lower id, retries soon, and the other
+ * waits.
  */
 function meetRival(core: Core, { from, lastTerm, lastIndex }: Vote): void {
   const ownIndex = core.log.lastIndex();
@@ -132,7 +141,7 @@ function meetRival(core: Core, { from, lastTerm, lastIndex }: Vote): void {
   core.candidacyTicks = Math.min(core.candidacyTicks, core.candidacyElapsed + retryTicks(core));
 }
 
-/** Counts the answers to the campaign under way, and ignores late ones to earlier campaigns. */
+/** Counts a reply to the current election or pre-vote, and ignores late replies to earlier ones. */
 export function handleVoteReply(core: Core, message: PreVoteReply | VoteReply): void {
   const pre = message.type === 'preVoteReply';
   if (core.role !== (pre ? 'preCandidate' : 'candidate')) return;
@@ -145,17 +154,17 @@ export function handleVoteReply(core: Core, message: PreVoteReply | VoteReply): 
   } else if (outcome === 'lost') {
     const { candidacyTicks } = core;
     becomeFollower(core, core.term, 0);
-    // A refused pre-candidate asks again soon, not after a whole candidacy timeout.
+    // A refused pre-candidate retries soon, not after a whole election timeout.
     if (pre) core.candidacyTicks = candidacyTicks;
   }
 }
 
 /**
- * A leader steps down unless it has heard a quorum since the last check. Followers may vote again
- * after the same time, so a leader that is cut off is gone before long.
+ * CheckQuorum: the leader steps down unless it has heard from a quorum since the last check. The
+ * interval equals the time for which followers refuse votes, so a partitioned leader is soon gone.
  *
- * Voters that still hear this leader would refuse all candidates, so one of those that it does not
- * hear is told to campaign.
+ * Voters that still hear this leader would refuse all candidates, so it sends TimeoutNow to one of
+ * the voters that it does not hear.
  */
 export function checkQuorum(core: Core): void {
   const active = hearsQuorum(core);
@@ -175,8 +184,8 @@ export function hearsQuorum(core: Core): boolean {
 }
 
 /**
- * The voter with the longest log among those that this leader doesn't hear, or 0. Voters that it
- * hears may be cut off with it.
+ * Returns the voter with the longest log among those that this leader doesn't hear, or 0. The
+ * voters that it hears may be partitioned along with it.
  */
 function bestUnheard(core: Core): ServerId {
   let best = 0;

@@ -30,7 +30,7 @@ describe('random walks', () => {
     expect(explore(options)).toEqual(explore(options));
   });
 
-  it('find out a shell that says durable without a sync', () => {
+  it('detect a caller that reports writes as durable without a sync', () => {
     const options = { seed: SEED, size: 3, steps: 50_000, walkSteps: 5_000 };
     expect(() => exploreMany({ ...options, skipDurability: true })).toThrow(/seed \d+, size 3/);
   });

@@ -94,7 +94,7 @@ describe('flow control', () => {
     fill(node, 3);
     for (let i = 0; i < 9; i++) node.raft.tick();
     expect(only(node.flush(), 'append')).toEqual([]);
-    // A peer that stood still for 4 s gives as many answers at once.
+    // A peer that was paused for 4 s sends all its replies at once.
     const answerAll = () => {
       for (let i = 0; i < 80; i++) node.raft.step(heartbeatReply(2, 1));
       return only(node.flush(), 'append').filter(({ to }) => to === 2);
@@ -195,7 +195,7 @@ describe('a group that delays commits', () => {
     return { c, commits: () => c.nodes.map(({ raft }) => raft.commit) };
   };
 
-  it('C148 tells of a command with the next heartbeat', () => {
+  it('C148 sends the commit of a command with the next heartbeat', () => {
     const { c, commits } = elected();
     c.propose(1, 'x');
     c.settle();
@@ -204,7 +204,7 @@ describe('a group that delays commits', () => {
     expect(commits()).toEqual([2, 2, 2]);
   });
 
-  it('C148 tells at once of a new term and of new members', () => {
+  it('C148 sends the commit of a new term and of new members at once', () => {
     const { c, commits } = elected();
     expect(commits()).toEqual([1, 1, 1]);
     c.node(1).raft.changeMembership({ voters: [1, 2], learners: [3] });

@@ -165,7 +165,7 @@ describe('the log', () => {
     expect(log.findConflict(3, 1)).toEqual({ index: 1, term: 0 });
   });
 
-  it('C127 no state is given to a peer that is not applied here, or lies before the log', () => {
+  it('C127 no snapshot is sent that is not applied here, or is older than the log', () => {
     const store = new ArrayLog(entriesOf([1, 1, 1, 1]));
     store.compact(2, NO_MEMBERS);
     const log = new RaftLog(store, NO_MEMBERS, 4, 3, QUOTA);

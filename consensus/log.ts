@@ -1,6 +1,6 @@
 /**
- * The log as the core sees it: durable entries lie in the `LogStore`, and the tail behind them ("unstable", as in etcd) here.
- * Some marks move over it:
+ * The Raft log: durable entries are in the `LogStore`, and the tail after them ("unstable", as in
+ * etcd) is in memory. The positions are ordered as follows:
  *
  *     firstIndex ... applied <= applying <= commit
  *     firstIndex ... durable | unstable: being written, then not yet handed out | lastIndex
@@ -15,19 +15,26 @@ import {
   type SnapshotMark,
 } from './types.ts';
 
-/** The shell has taken such a write and not reported it as durable yet. */
+/**
+ * A disk write of the log up to `index` that the caller has taken, and not yet reported as durable.
+ */
 interface Write {
   readonly term: number;
   readonly index: number;
   readonly generation: number;
-  /** A snapshot is durable with the write that carries it, or with any later one. */
+  /**
+   * The snapshot that was not yet durable when the write began, or null. It becomes durable with
+   * this write.
+   */
   readonly restoring: SnapshotMark | null;
 }
 
 /**
- * The membership counts from `index` on. A literal would share its shape with all that begin with an
- * `index`. V8 retires that shape when one of those holds a float, and may then throw away the code
- * that reads this long-lived object each time that it has compiled it.
+ * A membership, and the log index from which it applies.
+ *
+ * It is a class because an object literal would share its V8 hidden class with all that begin with
+ * `index`. V8 deprecates that class when one of them holds a float, and may then repeatedly
+ * deoptimize the code that reads this long-lived object.
  */
 class MembershipAt {
   readonly index: number;
@@ -40,8 +47,8 @@ class MembershipAt {
 }
 
 /**
- * A log is up to date if its last entry has a higher term than the other's, or the same term and no
- * lower an index.
+ * Raft's election restriction: whether a log that ends at `term` and `index` is at least as up to
+ * date as one that ends at `ownTerm` and `ownIndex`.
  */
 export function isUpToDate(
   term: number,
@@ -52,32 +59,41 @@ export function isUpToDate(
   return term > ownTerm || (term === ownTerm && index >= ownIndex);
 }
 
+/** One replica's log: the durable store, the unstable tail, and the commit and apply positions. */
 export class RaftLog {
   readonly #store: LogStore;
-  /** These are the entries from `#offset` on. The store has those before. */
+  /**
+   * The entries that are not durable yet, from index `#offset` on. The store has the earlier ones.
+   */
   #unstable: Entry[] = [];
   #offset: number;
-  /** The next entry to hand out for writing has this index. */
+  /** The index of the next entry to hand out for writing. */
   #writeNext: number;
   /**
-   * Each truncation raises the generation, for writes from before it prove nothing about the
-   * entries that stand there now.
+   * Incremented by each truncation or snapshot. A write of an earlier generation proves nothing
+   * about the entries that are now at its indexes.
    */
   #generation = 0;
   #writes: Write[] = [];
   #commit: number;
   #applied: number;
-  /** Entries up to this index were handed out to be applied. */
+  /** The last index that was handed out to be applied. */
   #applying: number;
-  /** Chunks that were handed out and are not applied yet are listed here, the oldest first. */
+  /**
+   * The last index and the size of each chunk of entries that was handed out and is not applied
+   * yet, oldest first.
+   */
   #applyChunks: { readonly index: number; readonly bytes: number }[] = [];
   #applyingBytes = 0;
   readonly #applyingBytesMax: number;
-  /** The store may show the log from before an accepted snapshot until that is durable. */
+  /**
+   * A snapshot that was accepted and is not durable yet, or null. Meanwhile the store may still
+   * show the old log.
+   */
   #restoring: SnapshotMark | null = null;
   /**
-   * All memberships of the log ascend by index, and the last one counts from its append on. A
-   * truncation takes back each that it hits, which may be several.
+   * All memberships in the log, by ascending index. The last one is in force as soon as it is
+   * appended. A truncation may roll back several.
    */
   readonly #memberships: MembershipAt[];
 
@@ -99,8 +115,8 @@ export class RaftLog {
     this.#store = store;
     this.#offset = last + 1;
     this.#writeNext = last + 1;
-    // The commit is written without a sync, so that the books may be ahead of it. Whatever was
-    // applied was committed.
+    // The commit index is written without a sync, so the state machine may be ahead of it. Whatever
+    // was applied was committed.
     this.#commit = Math.max(commit, applied);
     this.#applied = applied;
     this.#applying = applied;
@@ -109,17 +125,17 @@ export class RaftLog {
     for (const entry of store.memberships()) this.#noteMembership(entry);
   }
 
-  /** The membership of the last such entry in the log counts, committed or not. */
+  /** The membership in force: the latest one in the log, committed or not. */
   get membership(): Membership {
     return (this.#memberships.at(-1) as MembershipAt).membership;
   }
 
-  /** The entry or snapshot at this index brought the membership. */
+  /** The index of the entry or snapshot that introduced the current membership. */
   get membershipIndex(): number {
     return (this.#memberships.at(-1) as MembershipAt).index;
   }
 
-  /** This membership would count if everything uncommitted were taken back. */
+  /** The latest committed membership. */
   get committedMembership(): Membership {
     const at = this.#memberships.findLast(({ index }) => index <= this.#commit);
     return (at ?? (this.#memberships[0] as MembershipAt)).membership;
@@ -130,7 +146,7 @@ export class RaftLog {
     this.#memberships.push(new MembershipAt(entry.index, membership));
   }
 
-  /** A snapshot was accepted and is not durable yet. */
+  /** Whether a snapshot was accepted and is not durable yet. */
   get restoring(): boolean {
     return this.#restoring !== null;
   }
@@ -143,7 +159,7 @@ export class RaftLog {
     return this.#applied;
   }
 
-  /** Entries up to this index are on this replica's disk. */
+  /** The last index that is durable on this replica's disk. */
   get durableIndex(): number {
     return this.#offset - 1;
   }
@@ -157,7 +173,10 @@ export class RaftLog {
     return this.#offset + this.#unstable.length - 1;
   }
 
-  /** The term is known from `firstIndex() - 1` to `lastIndex()`. */
+  /**
+   * Returns the term of the entry at `index`, which must be from `firstIndex() - 1` to
+   * `lastIndex()`.
+   */
   term(index: number): number {
     if (index >= this.#offset) {
       const entry = this.#unstable[index - this.#offset];
@@ -170,13 +189,13 @@ export class RaftLog {
     return index === 0 ? 0 : this.#store.term(index);
   }
 
-  /** Entries that are compacted or beyond the end match nothing. */
+  /** Whether the entry at `index` has this term. False if it is compacted or beyond the end. */
   matches(index: number, term: number): boolean {
     return index <= this.lastIndex() && index >= this.firstIndex() - 1 && this.term(index) === term;
   }
 
   /**
-   * Returns the first entries of [lo, hi) that have `maxBytes` of payload together, but at least
+   * Returns the first entries of [lo, hi) with at most `maxBytes` of payload in total, but at least
    * one if lo < hi.
    */
   slice(lo: number, hi: number, maxBytes: number): readonly Entry[] {
@@ -217,9 +236,9 @@ export class RaftLog {
   }
 
   /**
-   * Takes a leader's entries, and returns the first index that has changed, or 0. The caller has
-   * checked that the logs match before them. Only a real conflict truncates: a delayed append must
-   * not take back entries that are here already, nor those behind them.
+   * Merges a leader's entries into the log, and returns the first index that changed, or 0. The
+   * caller has checked that the logs match before them. Only a real conflict truncates, because a
+   * delayed append must not remove entries that are already here.
    */
   merge(entries: readonly Entry[]): number {
     for (let i = 0; i < entries.length; i++) {
@@ -250,7 +269,10 @@ export class RaftLog {
     while (this.membershipIndex >= index) this.#memberships.pop();
   }
 
-  /** The log starts anew after the snapshot, with all up to there committed and applied. */
+  /**
+   * Replaces the whole log by a snapshot. Everything up to its index counts as committed and
+   * applied.
+   */
   restore(mark: SnapshotMark): void {
     if (mark.index <= this.#commit)
       throw new InvariantError(`snapshot ${mark.index} is not beyond commit ${this.#commit}`);
@@ -268,7 +290,10 @@ export class RaftLog {
     this.#memberships.push(new MembershipAt(mark.index, mark.membership));
   }
 
-  /** A follower whose next entry is compacted can be given this state. */
+  /**
+   * Returns the metadata of the snapshot to offer a follower whose next entry is compacted, or null
+   * if there is none now.
+   */
   snapshot(): SnapshotMark | null {
     const mark = this.#store.snapshot();
     if (mark === null) return null;
@@ -295,8 +320,8 @@ export class RaftLog {
   }
 
   /**
-   * The commit never moves back. A commit beyond the end means that this replica has lost entries
-   * which it had acknowledged.
+   * Advances the commit index, and returns whether it moved. Throws if `index` is beyond the log's
+   * end, which means that this replica has lost entries that it had acknowledged.
    */
   commitTo(index: number): boolean {
     if (index <= this.#commit) return false;
@@ -314,7 +339,7 @@ export class RaftLog {
     return this.#unstable.length > 0 || this.#restoring !== null;
   }
 
-  /** Each entry is handed out for writing once. */
+  /** Returns the entries that were not yet handed out for writing, and marks them as handed out. */
   takeUnwritten(): readonly Entry[] {
     const entries = this.#unstable.slice(this.#writeNext - this.#offset);
     this.#writeNext = this.lastIndex() + 1;
@@ -322,8 +347,8 @@ export class RaftLog {
   }
 
   /**
-   * The shell begins to write everything up to the end of the log, and reports the returned pair
-   * once that is on disk.
+   * Records that the caller begins to write the log up to its end. Returns the term and index to
+   * pass to `endWrite` once that is durable.
    */
   beginWrite(term: number): { term: number; index: number } {
     const write = {
@@ -337,8 +362,8 @@ export class RaftLog {
   }
 
   /**
-   * A write is on disk, and all before it. After a truncation a later write may have the same term
-   * and index, so the pair is matched with the oldest such write.
+   * Records that a write and all earlier ones are durable. After a truncation a later write may
+   * have the same term and index, so the oldest such write is matched.
    */
   endWrite(term: number, index: number): void {
     const at = this.#writes.findIndex((write) => write.term === term && write.index === index);
@@ -346,7 +371,7 @@ export class RaftLog {
     if (write === undefined)
       throw new InvariantError(`durable(${term}, ${index}) matches no write under way`);
     this.#writes.splice(0, at + 1);
-    // A truncation behind the snapshot doesn't take it back.
+    // The snapshot is durable even if the log after it was truncated meanwhile.
     if (write.restoring !== null && write.restoring === this.#restoring) this.#restoring = null;
     if (write.generation !== this.#generation || index < this.#offset) return;
     this.#unstable.splice(0, index + 1 - this.#offset);
@@ -359,8 +384,8 @@ export class RaftLog {
   }
 
   /**
-   * Entries are applied once they are committed and durable here. Those under way to the state
-   * machine are bounded in bytes, which a single entry may exceed.
+   * Returns the next entries to apply: those that are both committed and durable here. The bytes
+   * handed out and not yet applied are limited, except that a single entry may exceed the limit.
    */
   takeCommitted(): readonly Entry[] {
     if (!this.hasCommitted()) return [];

@@ -1,29 +1,35 @@
 /**
- * Who takes part in a group, and which changes are legal (Raft's thesis, chapter 4).
+ * The members of a Raft group, their encoding, and which changes are legal (Raft thesis, chapter
+ * 4).
  *
- * A change of one voter is simple, for any majority before it and any after it share a voter. Any
- * other change goes through a joint membership, in which both halves must agree, and a second entry
- * ends that.
+ * A change of one voter is simple, because any majority before it and any after it share a voter.
+ * Any other change uses joint consensus: the old and the new voters must both agree, until a second
+ * entry ends the joint membership.
  */
 import { InvariantError, invariant } from './invariant.ts';
 import type { VoterSets } from './quorum.ts';
 import { type Membership, SERVER_ID_MAX, type ServerId } from './types.ts';
 
-/** The order of ids doesn't matter here. */
+/** The desired outcome of a membership change. The ids may be in any order. */
 export interface MembershipTarget {
   readonly voters: readonly ServerId[];
   readonly learners: readonly ServerId[];
-  /** Without this the change names the same decision as the current membership. */
+  /**
+   * The log index of the cluster registry's decision that this change implements. Defaults to that
+   * of the current membership.
+   */
   readonly follows?: number;
-  /** Without this the commit rule stays as it is. */
+  /**
+   * Whether commits must be stored in two cities (regions). If omitted, the rule stays as it is.
+   */
   readonly inTwoCities?: boolean;
-  /** Waivers up to this number can't be used after the change. */
+  /** Invalidates waivers (permissions to commit in one city only) with numbers up to this one. */
   readonly waiver?: number;
 }
 
 export type MembershipChange =
   | { readonly membership: Membership }
-  /** The text says why the change can't be made. */
+  /** Why the change can't be made. */
   | { readonly invalid: string };
 
 export const NO_MEMBERS: Membership = Object.freeze({
@@ -42,22 +48,22 @@ export function isJoint(membership: Membership): boolean {
   return membership.outgoing.length > 0;
 }
 
-/** A joint membership has two sets of voters, any other has one. */
+/** Returns the sets of voters that each need a majority: 2 in a joint membership, otherwise 1. */
 export function voterSetsOf({ voters, outgoing }: Membership): VoterSets {
   return outgoing.length === 0 ? [voters] : [voters, outgoing];
 }
 
-/** Returns who votes in either half, ascending. */
+/** Returns the voters, ascending. In a joint membership these are the old and the new ones. */
 export function votersOf({ voters, outgoing }: Membership): ServerId[] {
   return ascending([...voters, ...outgoing]);
 }
 
-/** All members get the log. They are listed ascending. */
+/** Returns all servers that receive the log, ascending: voters and learners. */
 export function membersOf({ voters, outgoing, learners }: Membership): ServerId[] {
   return ascending([...voters, ...outgoing, ...learners]);
 }
 
-/** A voter of either half of a joint membership votes. */
+/** Whether the server is a voter, in either half of a joint membership. */
 export function votes({ voters, outgoing }: Membership, id: ServerId): boolean {
   return voters.includes(id) || outgoing.includes(id);
 }
@@ -66,14 +72,19 @@ export function isMember({ voters, outgoing, learners }: Membership, id: ServerI
   return voters.includes(id) || outgoing.includes(id) || learners.includes(id);
 }
 
-/** A change of more than one voter must be a joint one. */
+/**
+ * Returns the next membership on the way to `target`: a joint one if more than one voter changes.
+ */
 export function changeTo(current: Membership, target: MembershipTarget): MembershipChange {
   const coming = target.voters.filter((id) => !current.voters.includes(id)).length;
   const going = current.voters.filter((id) => !target.voters.includes(id)).length;
   return coming + going <= 1 ? simpleChange(current, target) : enterJoint(current, target);
 }
 
-/** Adding a member or removing a stranger changes nothing, and is no error. */
+/**
+ * Returns the membership after a change of at most one voter, without joint consensus. A target
+ * that equals the current membership is not an error.
+ */
 export function simpleChange(current: Membership, target: MembershipTarget): MembershipChange {
   const voters = ascending(target.voters);
   const changed =
@@ -110,7 +121,11 @@ export function leaveJoint(current: Membership): MembershipChange {
   });
 }
 
-/** A leader that has not heard of the registry's latest decision must not undo it. */
+/**
+ * Builds and validates the next membership from its lists and the target's other settings. It is
+ * invalid if it implements an older decision of the cluster registry than the current one, so that
+ * a stale leader can't undo a change.
+ */
 function follow(
   current: Membership,
   target: MembershipTarget,
@@ -129,7 +144,10 @@ function follow(
   });
 }
 
-/** A waiver changes no members, and each number is used once. */
+/**
+ * Returns the membership with the two-city commit rule suspended by the permission numbered
+ * `waiver`. The members stay the same. Each number can be used once.
+ */
 export function waived(current: Membership, waiver: number): MembershipChange {
   const { inTwoCities: _, waiver: last = 0, ...members } = current;
   if (waiver <= last) return { invalid: `waiver ${waiver} is not above ${last}` };
@@ -141,7 +159,7 @@ function checked(membership: Membership): MembershipChange {
   return invalid === null ? { membership } : { invalid };
 }
 
-/** Returns what is wrong with a membership that is to come into force, or null. */
+/** Returns why a membership is invalid, or null if it is valid. */
 export function whyInvalid(membership: Membership): string | null {
   const { voters, outgoing, learners, learnersNext } = membership;
   for (const list of [voters, outgoing, learners, learnersNext]) {
@@ -161,21 +179,25 @@ export function whyInvalid(membership: Membership): string | null {
   return null;
 }
 
-/** Older releases read this format alone, so it is written wherever it suffices. */
+/**
+ * The first encoding, with only the lists of ids. Older releases read no other, so it is written
+ * whenever it suffices.
+ */
 const LISTS_FORMAT = 1;
 const FOLLOWING_FORMAT = 2;
 const TWO_CITIES_FORMAT = 3;
 const WAIVER_FORMAT = 4;
 const RULES = [{}, { inTwoCities: true }, { isWaived: true }] as const;
 const WORD = 2 ** 16;
-/** The format has three words for a number. */
+/** The exclusive upper bound of an encoded index or waiver number, which has 3 u16 words. */
 const NUMBER_END = WORD ** 3;
 
 /**
- * A membership is written as a version, in the second version also the entry that it follows as
- * three words with the lowest first, and then each list as a count and its ids. All are u16. The
- * third version is the second one, and says that commits need two cities. The fourth has, before the
- * lists, the waiver as three words and the place of the commit rule in `RULES`.
+ * Encodes a membership as little-endian u16 words:
+ * 1. the format, 1 to 4. Format 3 is format 2 with `inTwoCities`;
+ * 2. from format 2 on, `follows` as 3 words, lowest first;
+ * 3. in format 4, `waiver` as 3 words, and the commit rule's index in `RULES`;
+ * 4. `voters`, `outgoing`, `learners` and `learnersNext`, each as a count and the ids.
  */
 export function encodeMembership(membership: Membership): Uint8Array {
   const { voters, outgoing, learners, learnersNext, follows, waiver } = membership;
@@ -193,7 +215,10 @@ export function encodeMembership(membership: Membership): Uint8Array {
   return bytes;
 }
 
-/** Throws an `InvariantError` if these are not the bytes of a membership. */
+/**
+ * Decodes a membership. Throws an `InvariantError` if the bytes are malformed or the membership is
+ * invalid.
+ */
 export function decodeMembership(bytes: Uint8Array): Membership {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let at = 0;

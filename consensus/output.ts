@@ -1,4 +1,4 @@
-/** What a replica hands out at the end of a turn. */
+/** Collects a replica's pending work into one `RaftOutput`, like etcd's `Ready`. */
 import type { Core } from './core.ts';
 import { readRoundDue, startReadRound } from './reads.ts';
 import { endRecovery } from './recover.ts';
@@ -46,8 +46,8 @@ export function takeOutput(core: Core): Output {
   const committed = log.takeCommitted();
   freeUncommitted(core, committed);
   const { sendNow, sendAfterDurable, reads, readsDropped } = core;
-  // An output without entries may need a write too: truncation voids earlier writes, and then this
-  // is the first to prove the log durable.
+  // An output without entries may need a write too: a truncation voids earlier writes, and then
+  // this one is the first to prove the log durable.
   const writes =
     snapshot !== null || entries.length > 0 || hardState !== null || sendAfterDurable.length > 0;
   const durable = writes && log.hasUnstable() ? log.beginWrite(core.term) : null;
@@ -71,7 +71,8 @@ export function takeOutput(core: Core): Output {
 }
 
 /**
- * The leader's own copy counts like a peer's: by an ack, once it is durable, and in this term only.
+ * Queues the leader's ack to itself. Its own log counts towards the quorum like a peer's: only once
+ * it is durable, and only in this term.
  */
 function ackOwnWrite(core: Core): void {
   core.sendAfterDurable.push({

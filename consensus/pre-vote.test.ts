@@ -29,7 +29,7 @@ describe('pre-votes', () => {
     expect(node.status().role).toBe('preCandidate');
   });
 
-  it('C33 a grant echoes the term asked about, a refusal tells the own', () => {
+  it('C33 a grant echoes the requested term, a refusal carries the term of the voter', () => {
     const node = solo({ log: [4], term: 4 });
     node.raft.step(preVote(2, 9, 4, 1));
     node.raft.step(preVote(3, 9, 3, 8));
@@ -39,7 +39,7 @@ describe('pre-votes', () => {
     ]);
   });
 
-  it('C34 C35 who was cut off, and is behind, disturbs nobody on return', () => {
+  it('C34 C35 a partitioned replica that is behind disrupts nobody when it returns', () => {
     const c = new Cluster();
     c.elect(1);
     c.isolate(3);
@@ -66,7 +66,7 @@ describe('pre-votes', () => {
     expect(node.status()).toMatchObject({ role: 'follower', term: 8, leader: 0 });
   });
 
-  it('C39 a pre-vote of a lower term is answered with a refusal that tells the term', () => {
+  it('C39 a pre-vote of a lower term is answered with a refusal that carries the term', () => {
     const node = solo({ term: 5 });
     node.raft.step(preVote(2, 4, 9, 9));
     expect(node.flush()).toMatchObject([{ type: 'preVoteReply', to: 2, term: 5, granted: false }]);

@@ -1,18 +1,20 @@
 /**
- * What a leader knows of one peer, and how fast it may send to it, as in etcd's `tracker`:
- *
- *     probe      `next` is a guess: one append a heartbeat interval, until the logs are known to meet
- *     replicate  `next` runs ahead of `match`: several appends are in flight
- *     snapshot   the next entry is compacted: nothing is sent until the peer holds a snapshot, or that failed
+ * The leader's view of each peer's log, and the flow control of appends, as in etcd's `tracker`.
  */
 import { InvariantError } from './invariant.ts';
 import type { ServerId } from './types.ts';
 
+/**
+ * How the leader sends to a peer:
+ * - `probe`: `next` is a guess, so one append per heartbeat interval, until the logs match;
+ * - `replicate`: appends are pipelined, and `next` runs ahead of `match`;
+ * - `snapshot`: the next entry is compacted, so none is sent until a snapshot arrives or fails.
+ */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
 /**
- * Appends that a peer has not acknowledged are bounded by count and by bytes. The oldest stands
- * first.
+ * The sliding window of appends that a peer has not acknowledged, oldest first. It is limited by
+ * count and by bytes.
  */
 export class Inflights {
   readonly #countMax: number;
@@ -44,7 +46,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** An ack frees all appends that end at `index` or before. */
+  /** Frees all appends that end at or before the acknowledged `index`. */
   freeTo(index: number): void {
     let freed = 0;
     while (freed < this.#indexes.length && (this.#indexes[freed] as number) <= index) {
@@ -63,37 +65,42 @@ export class Inflights {
   }
 }
 
+/** The leader's replication state for one peer. */
 export class Progress {
   readonly id: ServerId;
   readonly inflights: Inflights;
   state: ProgressState = 'probe';
-  /** The peer is known to hold the log durably up to this index. */
+  /** The index up to which the peer is known to hold the leader's log durably. */
   match = 0;
-  /** The index of the next entry to send is always above `match`. */
+  /** The index of the next entry to send. Always above `match`. */
   next: number;
-  /** A paused peer gets no append until an ack or a heartbeat's reply comes. */
+  /** Whether appends to the peer are paused until an ack or a heartbeat reply arrives. */
   paused = false;
   /**
-   * A probe has sent the entries at `next` once. Further probes are empty, for the entries may have
-   * come and not be durable yet.
+   * Whether a probe has already sent the entries at `next`. Further probes are empty, because the
+   * entries may have arrived and just not be durable yet.
    */
   probed = false;
-  /** A heartbeat's reply allowed one more append at this tick. */
+  /** The tick at which a heartbeat reply last unpaused the peer. */
   liftedTick = Number.NEGATIVE_INFINITY;
-  /** The leader has heard this peer since its last check of the quorum. */
+  /** Whether the leader has heard from this peer since the last CheckQuorum. */
   recentlyActive = false;
-  /** The peer was told this commit, and needs no empty append for it. */
+  /**
+   * The highest commit index that appends have sent to the peer, so that it needs no empty append
+   * for it.
+   */
   sentCommit = 0;
-  /** The peer has confirmed rounds of reads up to this number. */
+  /** The latest ReadIndex round that the peer has acknowledged. */
   readAck = 0;
-  /** The last snapshot that was sent ended at this index. */
+  /** The index of the last snapshot that was sent to the peer. */
   snapshotIndex = 0;
   snapshotTick = 0;
-  /**
-   * The membership entry at this index removed the peer, or 0 for a member. `leavingChecked` means
-   * that a check of the quorum has seen the removal committed.
-   */
+  /** The index of the membership entry that removed the peer, or 0 if it is a member. */
   leaving = 0;
+  /**
+   * Whether a CheckQuorum has already seen the peer's removal committed. The next one forgets the
+   * peer.
+   */
   leavingChecked = false;
 
   constructor(id: ServerId, next: number, inflights: Inflights) {
@@ -119,7 +126,7 @@ export class Progress {
     this.inflights.clear();
   }
 
-  /** The entry at `next` is compacted, so that the peer was sent a snapshot instead. */
+  /** Records that a snapshot at `index` was sent, because the entry at `next` is compacted. */
   becomeSnapshot(index: number, tick: number): void {
     this.state = 'snapshot';
     this.paused = true;
@@ -130,10 +137,13 @@ export class Progress {
     this.inflights.clear();
   }
 
-  /** A peer that has lost entries holds the log for sure up to `index` alone. */
+  /**
+   * Lowers `match` to `index` for a peer that has lost the later entries, and probes from there.
+   */
   setBack(index: number): void {
     this.match = Math.min(this.match, index);
-    // A peer asks with each heartbeat and each rejection, and must not get the same entries each time.
+    // The peer repeats its request with each heartbeat and rejection, and must not be sent the same
+    // entries each time.
     if (this.state === 'probe' && this.next === this.match + 1) this.paused = false;
     else this.becomeProbe(this.match + 1);
   }
@@ -153,8 +163,8 @@ export class Progress {
   }
 
   /**
-   * Notes an ack, and returns whether it was news. After a snapshot the peer gets entries again
-   * once its log reaches `firstIndex`, where the leader's begins.
+   * Records an ack, and returns whether it advanced `match` or ended probing. After a snapshot,
+   * entries are sent again once the peer's log connects to the leader's `firstIndex`.
    */
   acked(index: number, firstIndex: number): boolean {
     const moved = index > this.match;
@@ -173,8 +183,8 @@ export class Progress {
   }
 
   /**
-   * The peer rejected the append after `rejectedIndex`, and its log may match up to `hint`. Returns
-   * false for a stale rejection.
+   * Handles the peer's rejection of the append after `rejectedIndex`, by probing further back. Its
+   * log may match up to `hint`. Returns false for a stale rejection.
    */
   rejected(rejectedIndex: number, hint: number): boolean {
     if (this.state === 'replicate') {

@@ -27,7 +27,7 @@ interface Configuration {
   readonly quorums: readonly number[];
 }
 
-/** These are all sets of voters alone, and all pairs. A plain group is joined with an empty set. */
+/** All sets of voters alone, and all pairs. A non-joint group is joined with an empty set. */
 const CONFIGURATIONS: readonly Configuration[] = [
   ...range(ALL + 1).map((mask) => configuration([mask])),
   ...range(ALL + 1).flatMap((mask) => range(ALL + 1).map((other) => configuration([mask, other]))),
@@ -104,7 +104,7 @@ describe('quorums of up to five voters, all of them', () => {
     }
   });
 
-  it('a commit rests on two zones wherever voters stand whose zone is not known', () => {
+  it('a commit is in two zones, wherever the voters of unknown zone may be', () => {
     const zoneRows = rows(3).map((row) => row.map((zone) => zone - 1));
     for (const zones of zoneRows.filter((row) => row.includes(UNKNOWN_ZONE))) {
       for (let mask = 0; mask < 32; mask++) {
@@ -123,7 +123,7 @@ describe('quorums of up to five voters, all of them', () => {
     }
   });
 
-  it('a commit also rests on two zones, wherever the servers stand', () => {
+  it('a commit is also in two zones, however the servers are placed', () => {
     const acks = rows(3);
     const zoneRows = rows(5).filter(isFirstOfItsKind);
     // There are 52 ways to part five servers.

@@ -1,12 +1,13 @@
 /**
- * Votes, commits, reads and the leader's check of its quorum all count majorities here, so that no
- * second formula can differ.
- *
- * Each of several sets of voters must agree by majority: a joint membership has two sets, any other
- * has one. An empty set agrees with everything.
+ * Quorum arithmetic. Votes, commits, reads and CheckQuorum all use these functions, so that they
+ * can't disagree.
  */
 import type { ServerId } from './types.ts';
 
+/**
+ * Sets of voters, each of which must agree by a majority: 2 in a joint membership, otherwise 1. An
+ * empty set agrees with everything.
+ */
 export type VoterSets = readonly (readonly ServerId[])[];
 
 export function majority(size: number): number {
@@ -14,8 +15,8 @@ export function majority(size: number): number {
 }
 
 /**
- * Returns the highest number that a quorum has reached. With what each voter holds of the log, this
- * is the index that may be committed.
+ * Returns the highest number that a quorum has reached. With each voter's match index as `reached`,
+ * it is the index that may be committed.
  */
 export function quorumReached(sets: VoterSets, reached: (id: ServerId) => number): number {
   let lowest = Number.MAX_SAFE_INTEGER;
@@ -28,9 +29,10 @@ export function quorumReached(sets: VoterSets, reached: (id: ServerId) => number
 }
 
 /**
- * A commit must survive the loss of any one zone, even where a majority of voters lives in a single
- * one. So the voters that hold it must also stand in two zones, if their set has two. Elections
- * need no such rule, for their majority meets that of any commit.
+ * Returns the highest number that a quorum has reached, with voters in at least 2 zones if their
+ * set spans that many. A commit then survives the loss of any one zone, even one that has a
+ * majority of the voters. Elections need no such rule, because their majority intersects that of
+ * any commit.
  */
 export function quorumReachedInZones(
   sets: VoterSets,
@@ -43,9 +45,9 @@ export function quorumReachedInZones(
 }
 
 /**
- * Returns what members of two cities have reached, with a vote or without: a learner's disk outlives
- * a city as well as a voter's. Unlike voters in one zone, members in one city reach nothing, for
- * whoever asked for two cities must never be served by one.
+ * Returns the highest number that members in 2 different cities (regions) have reached. Learners
+ * count too, because their disks survive a city's loss as well as a voter's. It is 0 if all members
+ * are in one city, because the two-city rule must never be silently weakened.
  */
 export function reachedInTwoCities(
   members: readonly ServerId[],
@@ -58,13 +60,13 @@ export function reachedInTwoCities(
 
 const NO_BOUND = Number.MAX_SAFE_INTEGER;
 
-/** A server has this zone, and this city, until it is known. */
+/** The zone or city number of a server whose location is not known yet. */
 export const UNKNOWN_ZONE = -1;
 
 /**
- * Returns the second highest of what the zones have reached, or no bound for a set in one zone. A
- * voter of unknown zone makes no second one, for it may stand in any. What all voters have reached
- * misses no zone.
+ * Returns the highest number that voters in 2 different zones have reached, or NO_BOUND if all are
+ * in one zone. A voter of unknown zone never counts as the second zone, because it may be in any. A
+ * number that all voters have reached always qualifies.
  */
 function secondZoneReached(
   voters: readonly ServerId[],
@@ -95,8 +97,8 @@ function secondZoneReached(
 type VoteOutcome = 'won' | 'lost' | 'pending';
 
 /**
- * An election is lost as soon as one set can't win any more. `vote` returns undefined while a voter
- * has not answered.
+ * Tallies an election, which is lost as soon as one set of voters can no longer reach a majority.
+ * `vote` returns undefined for a voter that has not replied.
  */
 export function voteOutcome(
   sets: VoterSets,

@@ -1,11 +1,4 @@
-/**
- * `Raft` is one replica of a Raft group as a pure step machine, in the shape of etcd-io/raft:
- * messages, ticks and calls go in, and one `Output` a turn comes out. The same inputs give the same
- * outputs.
- *
- * `types.ts` begins with the caller's duties. After a thrown `InvariantError` the object must not
- * be used.
- */
+/** The public interface of the Raft library. */
 import { checkConfig } from './config.ts';
 import { type Core, createCore, isVoter, type Loss, ownTermCommitted, progressOf } from './core.ts';
 import {
@@ -65,15 +58,20 @@ export { InvariantError } from './invariant.ts';
 export type { PeerStatus, RaftStatus } from './status.ts';
 export type { Output, RaftConfig, Refusal, TraceEvent } from './types.ts';
 
+/**
+ * One replica of a Raft group as a deterministic state machine without I/O, modelled on
+ * etcd-io/raft. Messages, ticks and calls go in, and `takeOutput` returns what to write, send and
+ * apply. After it has thrown an `InvariantError`, the object must not be used.
+ */
 export class Raft {
   readonly #core: Core;
 
   /**
-   * A replica starts as a follower that knows no leader. `applied` is the index that the books
-   * hold: committed entries above it are handed out again.
+   * Starts a replica as a follower that knows no leader. `applied` is the last index in the state
+   * machine: committed entries above it are handed out again.
    *
-   * `lost` says that the disk has lost entries which this replica may have acknowledged, but
-   * neither term nor vote. `held` is the last place that the log can have reached before.
+   * `lost` must be set if the disk has lost entries that this replica may have acknowledged. Term
+   * and vote must have survived.
    */
   constructor(
     config: RaftConfig,
@@ -90,9 +88,9 @@ export class Raft {
   }
 
   /**
-   * Takes a message of a peer, or one of this replica to itself out of `sendAfterDurable`. Answers
-   * of strangers are ignored, but a leader or candidate may be a stranger, as the entry that adds
-   * it may not have come here yet.
+   * Processes a message from a peer, or one from this replica to itself out of `sendAfterDurable`.
+   * Replies from non-members are ignored. A leader or candidate may be a non-member, because the
+   * entry that adds it may not have arrived here yet.
    */
   step(message: Message): void {
     const core = this.#core;
@@ -157,7 +155,10 @@ export class Raft {
     }
   }
 
-  /** A candidate counts answers of voters alone, a leader those of all members. */
+  /**
+   * Whether to ignore a message because of its sender. Votes count only from voters, and replies to
+   * a leader only from members.
+   */
   #isStranger({ type, from }: Message): boolean {
     const core = this.#core;
     if (type === 'preVoteReply' || type === 'voteReply') return !isVoter(core, from);
@@ -168,14 +169,14 @@ export class Raft {
   }
 
   /**
-   * Takes over the higher term of a message, and returns false if the message is to be ignored.
-   * Only what leaders alone send proves who leads.
+   * Handles a message of a higher term, usually by becoming a follower in that term. Returns false
+   * if the message is to be ignored. Only appends, heartbeats and snapshots identify the leader.
    */
   #adoptTerm(message: Message): boolean {
     const core = this.#core;
     switch (message.type) {
       case 'preVote':
-        // Nobody is in the term yet that a pre-vote asks about.
+        // A pre-vote asks about a term that nobody is in yet, so the term is not adopted.
         return !refusesCampaigns(core, message);
       case 'preVoteReply':
         if (!message.granted) becomeFollower(core, message.term, 0);
@@ -196,8 +197,8 @@ export class Raft {
   }
 
   /**
-   * A message of a lower term changes nothing, but two senders must learn the newer term, or they
-   * would be stuck: a former leader, and a pre-candidate that cannot win.
+   * Handles a message of a lower term, which changes nothing. Two kinds of sender get a reply with
+   * the newer term, or they would be stuck: a deposed leader, and a pre-candidate that cannot win.
    */
   #answerStale(message: Message): void {
     const core = this.#core;
@@ -211,7 +212,7 @@ export class Raft {
     }
   }
 
-  /** The caller ticks every 5 ms. */
+  /** Advances the logical clock by one tick, which is 5 ms by default. */
   tick(): void {
     const core = this.#core;
     core.ticks++;
@@ -238,13 +239,14 @@ export class Raft {
     tickTransfer(core);
     watchCity(core);
     sendToOutpaced(core);
-    // All groups of a server beat in the same tick, so that their heartbeats share a packet.
+    // All groups of a server send heartbeats in the same tick, so that they share a packet.
     if (core.ticks % core.config.heartbeatTicks === 0) broadcastHeartbeat(core);
   }
 
   /**
-   * Unless a message or call comes, this replica has no output and keeps its role for fewer ticks
-   * than this. The caller may make up for those later, as long as it does so before the next message.
+   * The number of ticks until the next one that may produce output or change the role, unless a
+   * message or call comes first. The caller may sleep through the earlier ticks, but must deliver
+   * them before the next message.
    */
   get ticksToSleep(): number {
     const core = this.#core;
@@ -263,14 +265,14 @@ export class Raft {
     return toCheck < toWork && !hearsQuorum(core) ? toCheck : toWork;
   }
 
-  /** Asks for pre-votes as if the candidacy timeout had elapsed. A leader ignores the call. */
+  /** Starts a pre-vote, as if the election timeout had elapsed. A leader ignores the call. */
   campaign(): void {
     preCampaign(this.#core);
   }
 
   /**
-   * Appends a command at the leader. The command is accepted once an entry with this index and term
-   * is committed.
+   * Appends a command at the leader, and returns its index and term, or a refusal. The command
+   * takes effect if an entry with that index and term is committed.
    */
   propose(payload: Uint8Array): { index: number; term: number } | Refusal {
     const core = this.#core;
@@ -278,8 +280,8 @@ export class Raft {
     if (!isVoter(core, core.self)) return { refused: 'removed' };
     if (core.transferee !== 0) return { refused: 'transferring' };
     const bytes = payload.byteLength;
-    // One proposal of any size may go while nothing else is uncommitted, for a large one could
-    // never go otherwise.
+    // A proposal of any size is allowed while nothing else is uncommitted, because a large one
+    // could never be made otherwise.
     if (
       core.uncommittedBytes > 0 &&
       bytes > 0 &&
@@ -294,9 +296,9 @@ export class Raft {
   }
 
   /**
-   * Asks from which index on a linearizable read may be answered. The answer comes in
-   * `Output.reads`, or the context in `readsDropped`. `context` is positive and unique for this
-   * object. Any replica may ask.
+   * Requests the index at which a linearizable read may be served (ReadIndex), on any replica.
+   * `context` identifies the read, and must be positive and unique for this object. A later output
+   * has it in `reads`, or in `readsDropped`.
    */
   requestRead(context: number): Refusal | undefined {
     assertNatural(context, 'context');
@@ -304,28 +306,29 @@ export class Raft {
   }
 
   /**
-   * Transfers leadership to `to`, and gives up after `candidacyTicksMin`. Proposals are refused
-   * meanwhile.
+   * Starts a leadership transfer to `to`, which is abandoned after `candidacyTicksMin` ticks.
+   * Proposals are refused meanwhile.
    */
   transferLeadership(to: ServerId): Refusal | undefined {
     return startTransfer(this.#core, to);
   }
 
   /**
-   * Makes these the voters and learners. A change of more than one voter goes through a joint
-   * membership, which ends by itself. The change is done once an entry with this index and term is
-   * committed and `membership` is not joint.
+   * Proposes a change to the target's voters and learners. A change of more than one voter goes
+   * through a joint membership, which ends automatically. The change is complete once an entry with
+   * the returned index and term is committed and `membership` is not joint.
    *
    * A new voter should be a learner first: the very entry that adds it may need its ack, and a
-   * snapshot that it needs to catch up must know it.
+   * snapshot that it needs to catch up must list it as a member.
    */
   changeMembership(target: MembershipTarget): { index: number; term: number } | Refusal {
     return changeMembership(this.#core, target);
   }
 
   /**
-   * Lets the group commit in one city from now on. The caller must have the permission of that number
-   * from outside the group. It is refused unless the number is above the membership's `waiver`.
+   * Suspends the rule that commits need two cities (regions). `waiver` is the number of a
+   * permission that the caller has obtained from the tie-breaker outside the group. It is refused
+   * unless it is above the membership's `waiver`.
    */
   waive(waiver: number): { index: number; term: number } | Refusal {
     assertNatural(waiver, 'waiver');
@@ -333,9 +336,9 @@ export class Raft {
   }
 
   /**
-   * While a leader holds a joint membership, both halves vote on. A leader that is to leave can so
-   * transfer leadership to the voter that takes its place, which then ends the change. The hold ends
-   * with the leadership.
+   * Sets whether this leader stays in a committed joint membership instead of leaving it. A leader
+   * that is being replaced can thus transfer leadership to the new voter, which then completes the
+   * change. The hold ends with the leadership.
    */
   holdJoint(holds: boolean): void {
     const core = this.#core;
@@ -344,7 +347,7 @@ export class Raft {
     if (!holds) settleMembership(core);
   }
 
-  /** The new bounds count from the next candidacy timeout that is drawn. */
+  /** Changes the range of the election timeout, from the next one that is drawn. */
   setCandidacy(candidacyTicksMin: number, candidacyTicksMax: number): void {
     const config = { ...this.#core.config, candidacyTicksMin, candidacyTicksMax };
     checkConfig(config);
@@ -352,27 +355,33 @@ export class Raft {
   }
 
   /**
-   * A follower campaigns at once, without asking for pre-votes. The shell calls this where the
-   * leader lives and yet can't do its work.
+   * Makes a follower start a forced election at once, without pre-vote. It is for a leader that is
+   * alive but can't do its work.
    */
   takeOver(): void {
     if (this.#core.role === 'follower') campaign(this.#core, true);
   }
 
-  /** A leader whose server is sick stops leading at once. Other roles ignore the call. */
+  /**
+   * Makes a leader step down at once, such as when its server is unhealthy. Other roles ignore the
+   * call.
+   */
   resign(): void {
     const core = this.#core;
     if (core.role === 'leader') becomeFollower(core, core.term, 0);
   }
 
-  /** A replica must not campaign while its server is sick, but it still votes. */
+  /**
+   * Sets whether this replica may campaign, which it must not while its server is unhealthy. It
+   * still votes.
+   */
   setEligible(eligible: boolean): void {
     this.#core.eligible = eligible;
   }
 
   /**
-   * Where peers are known to be slow, a follower waits so many ticks more before it campaigns, and
-   * a leader before it steps down for want of a quorum. Any value is safe, for it only delays.
+   * Sets the extra ticks that a follower waits before it campaigns, and a leader before
+   * CheckQuorum, while peers are known to be slow. Any value is safe, because it only delays.
    */
   setAdaptiveTimeout(ticks: number): void {
     assertNatural(ticks, 'ticks');
@@ -380,29 +389,27 @@ export class Raft {
   }
 
   /**
-   * The shell must have fetched the state before it steps a snapshot message that replaces the
-   * state.
+   * Whether this snapshot message would replace the replica's state. If so, the caller must fetch
+   * the snapshot's data before it passes the message to `step`.
    */
   wantsSnapshot(message: Snapshot): boolean {
     return wantsSnapshot(this.#core, message);
   }
 
-  /** The shell tells how the snapshot ended that this leader sent to `peer`. */
+  /** Reports whether the snapshot that this leader sent to `peer` has arrived or failed. */
   reportSnapshot(peer: ServerId, ok: boolean): void {
     snapshotEnded(this.#core, peer, ok);
   }
 
   /**
-   * The shell knows that this server's process is dead, so that its followers may vote and campaign
-   * at once.
+   * Reports that the process of `leader` is known to be dead. If this replica follows it, it stops
+   * refusing votes at once.
    */
   forgetLeader(leader: ServerId): void {
     forgetLeader(this.#core, leader);
   }
 
-  /**
-   * Messages to `peer` were lost, so that the leader probes where the logs meet before it sends on.
-   */
+  /** Reports that messages to `peer` were lost, so that the leader goes back to probing it. */
   reportUnreachable(peer: ServerId): void {
     const core = this.#core;
     if (core.role !== 'leader' || peer === core.self) return;
@@ -411,15 +418,18 @@ export class Raft {
   }
 
   /**
-   * The shell reports that an `Output` and all before it are on disk: once for each whose `durable`
-   * is not null, in order.
+   * Reports that an output and all earlier ones are on disk. Call it once for each output whose
+   * `durable` is not null, in order, with that term and index.
    */
   durable(term: number, index: number): void {
     this.#core.log.endWrite(term, index);
     endRecovery(this.#core);
   }
 
-  /** Applied entries free their share of the bytes that may be under way to the state machine. */
+  /**
+   * Reports that entries up to `index` are applied, which lets further committed entries be handed
+   * out.
+   */
   appliedTo(index: number): void {
     assertNatural(index, 'applied');
     this.#core.log.appliedTo(index);
@@ -429,12 +439,17 @@ export class Raft {
     return hasOutput(this.#core);
   }
 
-  /** Takes all that has come together since the last call. `Output` tells the caller's duties. */
+  /**
+   * Returns all the work that has accumulated since the last call: what to send, write and apply.
+   */
   takeOutput(): Output {
     return takeOutput(this.#core);
   }
 
-  /** Callers that ask all the time use these getters, for `status()` builds a whole object. */
+  /**
+   * The current role. This and the other getters are cheaper than `status()`, which builds an
+   * object.
+   */
   get role(): Role {
     return this.#core.role;
   }
@@ -447,33 +462,42 @@ export class Raft {
     return this.#core.leader;
   }
 
-  /** A voter that hears a leader refuses to vote, and a leader hears itself. */
+  /**
+   * Whether this replica leads, or has heard from a leader within `voteRefusalTicks`. It then
+   * refuses votes.
+   */
   get hearsLeader(): boolean {
     return hearsLeader(this.#core);
   }
 
-  /** A leader may serve reads once it has committed an entry of its own term. */
+  /**
+   * Whether this replica leads and has committed an entry of its own term, so that it may serve
+   * reads.
+   */
   get ownTermCommitted(): boolean {
     return ownTermCommitted(this.#core);
   }
 
-  /** A snapshot was accepted and is not durable yet. */
+  /** Whether a snapshot was accepted and is not durable yet. */
   get restoring(): boolean {
     return this.#core.log.restoring;
   }
 
-  /** This replica may lack entries that it once acknowledged, and is not merely in doubt. */
+  /**
+   * Whether this replica may be missing entries that it once acknowledged. False if it only has an
+   * unconfirmed log tail, which may never have been durable.
+   */
   get recovering(): boolean {
     const { recovery } = this.#core;
     return recovery !== null && recovery.isInDoubt !== true;
   }
 
-  /** The membership of the last such entry in the log counts, committed or not. */
+  /** The membership in force: the latest one in the log, committed or not. */
   get membership(): Membership {
     return this.#core.log.membership;
   }
 
-  /** True unless a change of members is in the log and not committed. */
+  /** Whether the latest membership in the log is committed. */
   get isMembershipCommitted(): boolean {
     const { log } = this.#core;
     return log.membershipIndex <= log.commit;
@@ -483,13 +507,15 @@ export class Raft {
     return this.#core.log.commit;
   }
 
-  /** The entries up to here are committed, and durable on this replica. */
+  /** The last index that is both committed and durable on this replica. */
   get durableCommit(): number {
     const { log } = this.#core;
     return Math.min(log.commit, log.durableIndex);
   }
 
-  /** True if this leader needs a peer to commit the entry, and none has acknowledged it. */
+  /**
+   * Whether this leader needs a peer to commit the entry at `index`, and none has acknowledged it.
+   */
   awaitsPeer(index: number): boolean {
     const { self, progress, voterSets } = this.#core;
     const isAlone = isQuorum(voterSets, (id) => id === self);
@@ -501,7 +527,10 @@ export class Raft {
   }
 }
 
-/** A replica tells itself only that its own vote or entries are durable. */
+/**
+ * Whether the message is of a type that a replica sends to itself, to report that its own vote or
+ * entries are durable.
+ */
 function isOwnAck(message: Message): boolean {
   return (
     message.type === 'preVoteReply' ||

@@ -1,16 +1,19 @@
 /**
- * Linearizable reads by ReadIndex, as in Raft's thesis (6.4), without leases: the leader notes its
- * commit, has a quorum confirm by a later heartbeat that it still leads, and only then names the
- * index.
+ * Linearizable reads by ReadIndex, as in the Raft thesis (6.4), without leases: the leader records
+ * its commit index, has a quorum confirm by a later heartbeat that it still leads, and only then
+ * returns the index.
  *
- * Rounds of such heartbeats are numbered, and each confirms all rounds before it. So reads count a
- * quorum in the same way as commits.
+ * The heartbeat rounds are numbered, and each confirms all earlier ones. So reads count a quorum in
+ * the same way as commits.
  */
 import { type Core, commitTo, ownTermCommitted, progressOf, type ReadRequest } from './core.ts';
 import { quorumReached } from './quorum.ts';
 import type { HeartbeatReply, Read, ReadReply, Refusal } from './types.ts';
 
-/** Reads that come while so many rounds are under way share the next one. */
+/**
+ * The maximum number of ReadIndex rounds in flight. Reads that arrive meanwhile share the next
+ * round.
+ */
 const ROUNDS_MAX = 4;
 
 export function requestRead(core: Core, context: number): Refusal | undefined {
@@ -25,8 +28,8 @@ export function requestRead(core: Core, context: number): Refusal | undefined {
 }
 
 /**
- * A replica that doesn't lead any more stays silent: the follower will notice the new leader or
- * time out.
+ * Queues a read that a follower has forwarded. A replica that is not the leader ignores it: the
+ * follower will notice the new leader or time out.
  */
 export function handleRead(core: Core, message: Read): void {
   if (core.role === 'leader')
@@ -35,22 +38,28 @@ export function handleRead(core: Core, message: Read): void {
 
 export function handleReadReply(core: Core, message: ReadReply): void {
   const at = core.readsForwarded.findIndex((read) => read.context === message.context);
-  // The read was given up meanwhile, or this reply is a duplicate.
+  // The read was dropped meanwhile, or this reply is a duplicate.
   if (at < 0) return;
   core.readsForwarded.splice(at, 1);
   core.reads.push({ context: message.context, index: message.index });
-  // The index is a commit, of which this replica may otherwise hear only with the next heartbeat.
+  // The index is committed, which this replica might otherwise learn only from the next heartbeat.
   commitTo(core, Math.min(message.index, core.matched));
 }
 
-/** A new leader postpones reads until it has committed an entry of its own term. */
+/**
+ * Whether a ReadIndex round should start for the queued reads. A new leader postpones them until it
+ * has committed an entry of its own term.
+ */
 export function readRoundDue(core: Core): boolean {
   return (
     core.readsQueued.length > 0 && core.readRounds.length < ROUNDS_MAX && ownTermCommitted(core)
   );
 }
 
-/** The caller then broadcasts a heartbeat that carries the round's number. */
+/**
+ * Starts a ReadIndex round for all queued reads. The caller must then broadcast a heartbeat, which
+ * carries the round's number.
+ */
 export function startReadRound(core: Core): void {
   core.readRound++;
   core.readRounds.push({
@@ -59,11 +68,14 @@ export function startReadRound(core: Core): void {
     requests: core.readsQueued,
   });
   core.readsQueued = [];
-  // A single voter needs no answer of others.
+  // A single voter is a quorum by itself.
   confirmReadRounds(core);
 }
 
-/** Heartbeats carry the latest round while any is open, else 0. */
+/**
+ * Returns the ReadIndex round number for heartbeats: the latest while any round is unconfirmed,
+ * otherwise 0.
+ */
 export function openReadRound(core: Core): number {
   return core.readRounds.length > 0 ? core.readRound : 0;
 }
@@ -104,7 +116,7 @@ function answer(core: Core, request: ReadRequest, index: number): void {
     });
 }
 
-/** A leader that steps down must never answer reads that no quorum has confirmed. */
+/** Drops all unconfirmed reads of a leader that steps down, because it must never answer them. */
 export function dropLeaderReads(core: Core): void {
   for (const round of core.readRounds) dropOwn(core, round.requests);
   dropOwn(core, core.readsQueued);
@@ -117,13 +129,16 @@ function dropOwn(core: Core, requests: readonly ReadRequest[]): void {
     if (request.from === core.self) core.readsDropped.push(request.context);
 }
 
-/** The leader that these reads were forwarded to doesn't lead any more. */
+/** Drops the reads that were forwarded to a leader which no longer leads. */
 export function dropForwardedReads(core: Core): void {
   for (const read of core.readsForwarded) core.readsDropped.push(read.context);
   core.readsForwarded = [];
 }
 
-/** The message or its answer may be lost. The caller then asks again, and memory stays bounded. */
+/**
+ * Drops forwarded reads whose deadline has passed, because the request or its reply may be lost.
+ * The caller then retries, and memory stays bounded.
+ */
 export function expireForwardedReads(core: Core): void {
   for (
     let read = core.readsForwarded[0];

@@ -111,7 +111,7 @@ describe('membership changes', () => {
     expect(cluster.status(2).term).toBe(2);
   });
 
-  it('who is removed by an entry that may be lost still stands for election, and does not count itself', () => {
+  it('a server whose removal is not committed still campaigns, and does not count itself', () => {
     const cluster = new Cluster({ size: 4 });
     cluster.elect(4);
     cluster.drop = ({ type, from }) => type === 'append' && from === 4;
@@ -217,7 +217,7 @@ describe('membership changes', () => {
     expect(cluster.status(1).term).toBe(1);
   });
 
-  it('commits rest on two zones where the voters have two', () => {
+  it('commits need two zones if the voters span two', () => {
     const node = lead(solo({ config: { zoneOf: (id) => (id === 3 ? 2 : 1) } }));
     node.raft.step(ack(2, 1, 1));
     node.settle();

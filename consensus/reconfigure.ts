@@ -1,11 +1,10 @@
 /**
- * Membership changes, as in Raft's thesis (chapter 4). At each replica a change counts from its
- * append on, committed or not, and is taken back if its entry is truncated. So every replica counts
- * by the membership that its own log holds.
+ * Membership changes, as in the Raft thesis (chapter 4). A change takes effect at each replica as
+ * soon as its entry is appended, committed or not, and is rolled back if the entry is truncated.
  *
- * One change at most is under way, and none before the leader has committed in its own term, or two
- * majorities could miss each other. Once a joint membership is committed, the leader ends it by
- * another entry, which a new leader does too.
+ * At most one change is in flight, and none starts before the leader has committed in its own term,
+ * or two majorities could be disjoint. Once a joint membership is committed, the leader (or its
+ * successor) ends it with another entry.
  */
 import { type Core, isVoter, ownTermCommitted, progressOf, trace } from './core.ts';
 import { invariant } from './invariant.ts';
@@ -25,8 +24,8 @@ import { becomeFollower } from './roles.ts';
 import { EntryKind, type Membership, type Refusal, type ServerId } from './types.ts';
 
 /**
- * A change that can't begin now is refused rather than queued, for the caller knows best whether it
- * still wants it.
+ * Appends a membership change at the leader, and returns its index and term. A change that can't
+ * start now is refused rather than queued, because the caller knows best whether it still wants it.
  */
 export function changeMembership(
   core: Core,
@@ -46,8 +45,9 @@ export function changeMembership(
 }
 
 /**
- * Gives up the rule of two cities by an entry that needs no second city. No majority changes by it, so
- * it may follow any change that is under way, and a leader need not have committed in its term.
+ * Suspends the two-city commit rule, by a membership entry that itself commits in one city. It
+ * changes no majority, so it may follow a change in flight, and the leader need not have committed
+ * in its term.
  */
 export function waive(core: Core, waiver: number): { index: number; term: number } | Refusal {
   if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
@@ -58,8 +58,9 @@ export function waive(core: Core, waiver: number): { index: number; term: number
 }
 
 /**
- * A group that has lost its members in the second city commits nothing until a learner there is level.
- * Such a learner may be added at any time, since no majority changes by it.
+ * Whether the change adds a learner to a group with the two-city commit rule, and keeps the voters.
+ * That is allowed at any time: it changes no majority, and a group that has lost its second city
+ * commits nothing until a learner there has caught up.
  */
 function bringsSecondCity(
   { voters, learners, inTwoCities }: Membership,
@@ -81,7 +82,10 @@ function appendMembership(core: Core, membership: Membership): number {
   return index;
 }
 
-/** The log's last membership may have changed by an append, a truncation or a snapshot. */
+/**
+ * Puts the log's latest membership into effect, after an append, a truncation or a snapshot may
+ * have changed it.
+ */
 export function switchMembership(core: Core): void {
   const { membership } = core.log;
   core.voterSets = voterSetsOf(membership);
@@ -94,13 +98,14 @@ export function switchMembership(core: Core): void {
   });
   if (core.role !== 'leader') return;
   core.progress = progressFor(core);
-  // A transferee that is no voter any more can't take over.
+  // A transferee that is no longer a voter can't take over.
   if (core.transferee !== 0 && !isVoter(core, core.transferee)) core.transferee = 0;
 }
 
 /**
- * A removed peer gets entries until it can know of its removal, or it would campaign for ever. A
- * new one counts as heard from, so that adding it costs no leadership.
+ * Returns the leader's progress list after a membership change. A removed peer stays until it can
+ * know of its removal, or it would campaign for ever. A new peer counts as recently active, so that
+ * adding it can't fail CheckQuorum.
  */
 function progressFor(core: Core): Progress[] {
   const { log } = core;
@@ -118,7 +123,7 @@ function progressFor(core: Core): Progress[] {
     });
 }
 
-/** A new leader assumes that each log equals its own. */
+/** Returns a new leader's progress list, which assumes that each member's log equals its own. */
 export function firstProgress(core: Core): Progress[] {
   const { log } = core;
   return membersOf(log.membership).map((id) => newProgress(core, id, log.lastIndex() + 1));
@@ -130,8 +135,8 @@ function newProgress({ config }: Core, id: ServerId, next: number): Progress {
 }
 
 /**
- * At each check of the quorum the leader forgets removed peers that hold their removal, or had a
- * whole interval to get it.
+ * Forgets peers whose removal is committed, once they have that entry or have had a whole
+ * CheckQuorum interval to get it.
  */
 export function dropLeavers(core: Core): void {
   core.progress = core.progress.filter((progress) => {
@@ -143,7 +148,10 @@ export function dropLeavers(core: Core): void {
   });
 }
 
-/** The leader acts on a membership once that is committed. */
+/**
+ * Completes a committed membership change at the leader: leaves a joint membership, or steps down
+ * if the leader was removed.
+ */
 export function settleMembership(core: Core): void {
   const { log } = core;
   if (core.role !== 'leader' || !ownTermCommitted(core) || log.membershipIndex > log.commit) return;
@@ -158,12 +166,12 @@ export function settleMembership(core: Core): void {
 }
 
 /**
- * Once the removal of this leader is committed, it tells the voter with the longest log to
- * campaign, and steps down.
+ * Steps down after this leader's removal is committed. The voter with the longest log is sent
+ * TimeoutNow, if it has all committed entries.
  */
 function stepDownRemoved(core: Core): void {
   const { self, term, log } = core;
-  // This tells the others of the commit.
+  // Send the commit index to the followers first.
   broadcastAppend(core);
   let successor: Progress | undefined;
   for (const progress of core.progress) {

@@ -16,7 +16,7 @@ function withCorruption(): Cluster {
 }
 
 describe('a replica that lost entries it had acknowledged', () => {
-  it('C141 gets them back from the leader and is whole', () => {
+  it('C141 gets them back from the leader and recovers', () => {
     const cluster = withCorruption();
     expect(cluster.status(3)).toMatchObject({ recovery: { held: null }, lastIndex: 1 });
     cluster.tick(30);
@@ -49,7 +49,7 @@ describe('a replica that lost entries it had acknowledged', () => {
     expect(cluster.status(3).recovery).toBeNull();
   });
 
-  it('C141 votes by what it once held, where that is known: two of three disks may rot', () => {
+  it('C141 votes by what it once held, where that is known: two of three disks may be corrupt', () => {
     const cluster = new Cluster();
     cluster.elect(1);
     for (const text of ['a', 'b', 'c']) cluster.propose(1, text);
@@ -109,7 +109,7 @@ describe('a replica that lost entries it had acknowledged', () => {
     expect(cluster.status(3)).toMatchObject({ recovery: null, lastIndex: 5 });
   });
 
-  it('starts over when the leader changes before it is whole', () => {
+  it('starts over when the leader changes before it has recovered', () => {
     const cluster = withCorruption();
     cluster.drop = ({ type, to }) => type === 'append' && to === 3;
     cluster.tick(30);
@@ -139,7 +139,7 @@ describe('a replica that lost entries it had acknowledged', () => {
   });
 });
 
-describe('a replica in doubt of its last entry', () => {
+describe('a replica with an unconfirmed log tail', () => {
   it('leaves the server that has the entry time to be elected', () => {
     const cluster = new Cluster();
     cluster.elect(1);

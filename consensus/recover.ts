@@ -1,45 +1,51 @@
 /**
- * A replica recovers when its disk has lost entries that it may have acknowledged. It keeps what
- * lies before the loss, and is whole again once its log durably holds all that any leader could
- * count on.
+ * Protocol-aware recovery, for a replica whose disk has lost entries that it may have acknowledged.
+ * Plain Raft would be unsafe here: the replica could vote for a candidate that is missing a
+ * committed entry. It keeps the log before the loss, and has recovered once its log durably holds
+ * everything that any leader could have counted on.
  *
- * The goal is the last index of this term's leader, which the replica asks for. No ack that it ever
- * gave to this leader goes beyond that. An ack to a leader of an earlier term counts only for
- * entries that this term's leader holds too: those who elected it have acknowledged them, or are
- * recovering as well and take their loss into account. All this rests on term and vote never being
- * lost together with entries, which the log keeps apart.
+ * The goal. The replica asks the current leader for its last index. No ack that it ever sent to
+ * this leader is higher. An ack to a leader of an earlier term matters only for entries that the
+ * current leader holds too: its voters have acknowledged them, or are recovering as well and
+ * account for their loss. All this depends on term and vote never being lost together with entries,
+ * which is why the log stores them separately.
  *
- * A recovering replica votes for logs that reach both its own end and `held`, the last place that
- * its log can have reached before the loss. Think of a twin that has lost nothing, and is silent
- * where this replica is. Appends cut both logs to the same entries, so the twin's log never ends
- * beyond the greater of the two. The twin would give each of these votes too, in the same term, so
- * that all that Raft's votes guarantee still holds: in joint changes, for two zones, and for the
- * goal above. A `held` that is too high costs a vote, nothing else.
+ * Voting. A recovering replica votes only for logs that reach both its own end and `held`, the
+ * upper bound of its log before the loss. To see that this is safe, imagine a twin that has lost
+ * nothing, and is silent whenever this replica is. Appends truncate both logs to the same entries,
+ * so the twin's log never ends beyond the greater of those two positions. The twin would grant each
+ * of these votes too, in the same term, so all of Raft's election guarantees still hold: in joint
+ * changes, for two zones, and for the goal above. A `held` that is too high only costs a vote.
  *
- * The replica may campaign once its log reaches `held`, and must, for the leader that sent it the
- * newest entry may have lost that. Where the lost log was counted for a commit, it went at least to
- * an entry of the leader that committed. So a log that reaches `held` is that leader's up to there,
- * or that of a later one, which has all that was committed.
+ * Campaigning. The replica may campaign once its log reaches `held`. It has to be allowed to,
+ * because the leader that sent it the newest entry may have lost that entry. If the lost log was
+ * counted for a commit, it reached at least an entry of the leader that committed. So a log that
+ * reaches `held` equals that leader's up to there, or a later leader's, which has everything that
+ * was committed.
  *
- * The replica is whole only once no leader's `match` can rest on the loss any more: in a later
- * term, or with an entry of this term, which lies behind all older ones that its leader could have
- * counted.
+ * Reaching `held` also ends the recovery, but only once no leader's `match` can depend on the lost
+ * entries: in a later term, or with an entry of the current term, which comes after all older
+ * entries that its leader could have counted.
  *
- * Nobody votes on dropping a single lost entry. Once every quorum has a voter that never had the
- * entry, these are a majority of an odd number of voters, and elect a leader by plain votes. One
- * case is left in which the group waits: disks are damaged while members change, and the longest
- * whole log lacks votes of a set that others don't know.
+ * There is no protocol for agreeing to drop a single lost entry. Once every quorum has a voter that
+ * never had the entry, those voters are a majority of an odd number, and elect a leader by ordinary
+ * votes. The group waits in one remaining case: disks are corrupted during a membership change, and
+ * the longest intact log needs votes from a set of voters that the others don't know.
  *
- * A replica is in doubt if it can't tell whether the lost entries were ever durable. It recovers
- * like any other, but votes and campaigns by its own log once DOUBT_TIMEOUTS have passed. A power
- * cut can leave all replicas in doubt of an entry that none has, and they must not wait for ever.
+ * Unconfirmed log tail. A replica may not know whether the lost entries were ever durable. It
+ * recovers like any other, but after UNCONFIRMED_TIMEOUTS it votes and campaigns by the log that it
+ * has. A power cut can leave all replicas unsure about an entry that none of them has, and they
+ * must not wait for ever.
  */
 import { type Core, hasDoubtExpired, progressOf, reachesHeld, trace } from './core.ts';
 import { isUpToDate } from './log.ts';
 import { sendAppend } from './replication.ts';
 import type { PreVote, Recover, RecoverReply, Vote } from './types.ts';
 
-/** A candidate's log must go as far as this replica's ever did, lost entries included. */
+/**
+ * Whether a candidate's log is at least as up to date as this replica's ever was, lost entries
+ * included. Always true unless this replica is recovering from such a loss.
+ */
 export function reachesWhatWasHeld(core: Core, candidate: PreVote | Vote): boolean {
   const { recovery } = core;
   if (recovery === null || hasDoubtExpired(core)) return true;
@@ -49,9 +55,9 @@ export function reachesWhatWasHeld(core: Core, candidate: PreVote | Vote): boole
 }
 
 /**
- * A recovering replica asks at each heartbeat until the leader of this term has answered. It also
- * asks whenever an append does not fit, for one of its acks from before the loss may have come
- * after the leader was told.
+ * If this replica has lost entries, reports its durable index to the leader and requests the
+ * recovery goal. It is called at each heartbeat until this term's leader has replied, and at each
+ * rejected append, because an ack from before the loss may have reached the leader late.
  */
 export function askToRecover(core: Core): void {
   const { recovery, self, term, leader } = core;
@@ -61,7 +67,10 @@ export function askToRecover(core: Core): void {
   core.sendNow.push({ type: 'recover', from: self, to: leader, term, context, index });
 }
 
-/** Only here `match` falls, as the peer holds less than it once acknowledged. */
+/**
+ * Handles a peer's report that it has lost entries: resends from its index, and replies with the
+ * leader's last index as the goal. This is the only case in which `match` decreases.
+ */
 export function handleRecover(core: Core, message: Recover): void {
   const progress = core.role === 'leader' ? progressOf(core, message.from) : undefined;
   if (progress === undefined) return;
@@ -84,13 +93,17 @@ export function handleRecoverReply(core: Core, message: RecoverReply): void {
   const { recovery } = core;
   if (recovery === null || message.context !== recovery.context || message.from !== core.leader)
     return;
-  // The first answer of a term is enough, and a later one would only move the goal.
+  // The first reply of a term is enough, and a later one would only move the goal.
   if (recovery.term === core.term) return;
   recovery.term = core.term;
   recovery.index = message.index;
   endRecovery(core);
 }
 
+/**
+ * Ends the recovery from lost entries, if the log now durably holds all that a leader could count
+ * on.
+ */
 export function endRecovery(core: Core): void {
   if (core.recovery === null || !(reachesGoal(core) || reachesAll(core))) return;
   core.recovery = null;
@@ -99,12 +112,19 @@ export function endRecovery(core: Core): void {
   trace(core, { kind: 'recovered', self: core.self, term: core.term, index });
 }
 
-/** This replica holds the leader's log up to the index that the leader has named. */
+/**
+ * Whether this recovering replica durably holds the current leader's log up to the goal that the
+ * leader has set.
+ */
 function reachesGoal({ recovery, term, matched, log }: Core): boolean {
   if (recovery?.term !== term) return false;
   return matched >= recovery.index && log.durableIndex >= recovery.index;
 }
 
+/**
+ * Whether the durable log reaches its bound from before the loss, and no leader can still count an
+ * ack from before the loss.
+ */
 function reachesAll({ recovery, term, log }: Core): boolean {
   if (recovery === null || log.restoring) return false;
   const { durableIndex } = log;

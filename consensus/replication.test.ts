@@ -57,7 +57,7 @@ describe('replication and commit', () => {
     expect(node.status().commit).toBe(committed ? 2 : 1);
   });
 
-  it('C52 the own copy counts once durable', () => {
+  it('C52 the local log counts once durable', () => {
     const node = settledLeader();
     node.raft.propose(encode('a'));
     node.pump();
@@ -212,7 +212,7 @@ describe('replication and commit', () => {
     expect(start).toThrow('outside the log [2, 3]');
   });
 
-  it('books that are ahead of a commit mark that was not synced move the commit', () => {
+  it('a state machine that is ahead of an unsynced commit index advances the commit', () => {
     const store = new ArrayLog(entriesOf([1, 1, 1]));
     const raft = new Raft(testConfig(1, [1, 2, 3]), store, { term: 1, vote: 0, commit: 1 }, 2);
     expect(raft.status()).toMatchObject({ commit: 2, applied: 2 });

@@ -1,7 +1,4 @@
-/**
- * Entries go from the leader to the followers, acks come back, and the commit follows them (Raft's
- * thesis, 3.5 and 3.6).
- */
+/** Log replication and the commit rule (Raft thesis, 3.5 and 3.6). */
 import { type Core, commitTo, progressOf, trace } from './core.ts';
 import { InvariantError, invariant } from './invariant.ts';
 import { membersOf } from './membership.ts';
@@ -15,19 +12,28 @@ import type { Append, AppendReply, Entry, Heartbeat, HeartbeatReply, ServerId } 
 
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** A peer that nobody waits for gets what has gathered every 10 ms. */
+/**
+ * The interval between appends to a remote peer that no commit waits for: 10 ms with the default
+ * tick.
+ */
 const OUTPACED_APPEND_TICKS = 2;
-/** A city that commits within 30 ms is about as quick as a way to another city and back. */
+/**
+ * The time within which the leader's own city (region) must commit for appends to remote peers to
+ * be batched: 30 ms with the default tick, about one round trip between cities.
+ */
 const CITY_COMMIT_TICKS = 6;
 
-/** The leader acknowledges its own entry like a peer, once that is on its disk. */
+/**
+ * Appends an entry to the leader's log, and returns its index. The leader acknowledges it like a
+ * peer, once it is durable.
+ */
 export function appendOwn(core: Core, kind: number, payload: Uint8Array): number {
   const index = core.log.lastIndex() + 1;
   core.log.append({ term: core.term, index, kind, payload });
   return index;
 }
 
-/** Peers get entries before these are on the leader's own disk. */
+/** Sends pending entries to the peers, in parallel with the leader's own disk write. */
 export function broadcastAppend(core: Core): void {
   for (const progress of core.progress) if (progress.id !== core.self) sendAppends(core, progress);
 }
@@ -36,13 +42,16 @@ function sendAppends(core: Core, progress: Progress): void {
   if (!isOutpaced(core, progress)) sendWindow(core, progress);
 }
 
-/** Call this each tick of a leader. */
+/**
+ * Sends the accumulated entries to remote peers that no commit waits for. Call it on each tick of a
+ * leader.
+ */
 export function sendToOutpaced(core: Core): void {
   if (core.ticks % OUTPACED_APPEND_TICKS !== 0) return;
   for (const progress of core.progress) if (isOutpaced(core, progress)) sendWindow(core, progress);
 }
 
-/** Gives the number of ticks until `sendToOutpaced` may have something to send. */
+/** Returns the ticks until `sendBatched` may have something to send, or Infinity. */
 export function ticksUntilOutpaced(core: Core): number {
   const lastIndex = core.log.lastIndex();
   for (const progress of core.progress) {
@@ -53,7 +62,10 @@ export function ticksUntilOutpaced(core: Core): number {
   return Number.POSITIVE_INFINITY;
 }
 
-/** Call this each tick of a leader. */
+/**
+ * Updates whether the replicas in the leader's own city (region) commit quickly enough by
+ * themselves. Call it on each tick of a leader.
+ */
 export function watchCity(core: Core): void {
   if (core.ticks % CITY_COMMIT_TICKS !== 0) return;
   const { self, config } = core;
@@ -64,8 +76,9 @@ export function watchCity(core: Core): void {
 }
 
 /**
- * Nobody waits for this peer in another city: the leader's own city commits in time, or the last
- * commit was made without the peer. Each append would cost it a sync, and both ends two messages.
+ * Whether appends to this peer are batched: it is in another city (region), and either the leader's
+ * own city commits in time, or the last commit was made without it. Each append would cost the peer
+ * a sync, and both ends two messages.
  */
 function isOutpaced(core: Core, { id, state, match }: Progress): boolean {
   const { self, config, log, cityKeepsUp } = core;
@@ -79,8 +92,9 @@ function sendWindow(core: Core, progress: Progress): void {
 }
 
 /**
- * Sends one append if the peer may get one and there is something to tell: entries, or a newer
- * commit while nothing else is in flight. `force` sends an empty one too, as a probe.
+ * Sends one append if flow control allows it and there is something to send: entries, or a newer
+ * commit index while nothing is in flight. `force` sends even an empty one, as a probe. Returns
+ * whether an append was sent.
  */
 export function sendAppend(core: Core, progress: Progress, force: boolean): boolean {
   if (progress.paused || progress.state === 'snapshot') return false;
@@ -113,8 +127,9 @@ export function sendAppend(core: Core, progress: Progress, force: boolean): bool
 }
 
 /**
- * A peer that comes back after an hour must not keep the leader busy with old entries, while new
- * commits wait for other peers.
+ * Whether the peer's window allows another append with entries. One that is catching up on
+ * committed entries has a smaller window, so that it can't keep the leader busy while new commits
+ * wait for other peers.
  */
 function hasRoom({ log, config }: Core, { state, next, inflights }: Progress): boolean {
   if (state !== 'replicate' || inflights.full()) return false;
@@ -122,18 +137,21 @@ function hasRoom({ log, config }: Core, { state, next, inflights }: Progress): b
 }
 
 /**
- * Acks of appends in flight come soon, and the commit goes with what follows them. It needs a
- * message of its own only otherwise.
+ * Whether the peer needs an empty append to learn the commit index. It doesn't while appends are in
+ * flight, because their acks come soon, and the commit index goes with what follows them.
  */
 function commitIsNews(core: Core, progress: Progress): boolean {
   if (progress.state !== 'replicate' || progress.inflights.count > 0) return false;
   const { config, log, termStart } = core;
-  // A change of leader or members is never delayed: this leader may be gone by the next heartbeat.
+  // The commit of a new term or membership is never delayed: this leader may be gone by the next
+  // heartbeat.
   const urgent = config.delaysCommits ? Math.max(termStart, log.membershipIndex) : log.commit;
   return progress.sentCommit < Math.min(log.commit, urgent, progress.next - 1);
 }
 
-/** A heartbeat's commit never passes what the peer is known to hold. */
+/**
+ * Sends a heartbeat to every peer, with the commit index capped at what that peer is known to hold.
+ */
 export function broadcastHeartbeat(core: Core): void {
   const readContext = openReadRound(core);
   for (const progress of core.progress) {
@@ -151,8 +169,8 @@ export function broadcastHeartbeat(core: Core): void {
 }
 
 /**
- * The sender leads this term, as `Raft.step` has made sure. Replies wait until what they
- * acknowledge is durable.
+ * Handles AppendEntries at a follower. `Raft.step` has ensured that the sender leads this term. The
+ * reply is sent once what it acknowledges is durable.
  */
 export function handleAppend(core: Core, message: Append): void {
   const { log } = core;
@@ -184,13 +202,16 @@ export function handleAppend(core: Core, message: Append): void {
   if (changed > 0 && changed <= lastBefore) {
     trace(core, { kind: 'truncate', self: core.self, term: core.term, index: changed });
   }
-  // The ack names the end of this message, for entries behind it may come from another leader.
+  // The ack covers only this message, because entries after it may come from another leader.
   const covered = message.prevIndex + message.entries.length;
   commitTo(core, Math.min(message.commit, covered));
   ackAppend(core, message.from, covered);
 }
 
-/** The log equals the leader's up to `index`. The ack leaves once this is durable here. */
+/**
+ * Acknowledges that the log matches the leader's up to `index`. The ack is sent once that is
+ * durable here.
+ */
 export function ackAppend(core: Core, leader: ServerId, index: number): void {
   core.matched = Math.max(core.matched, index);
   core.sendAfterDurable.push({
@@ -219,9 +240,9 @@ function checkAppend(message: Append): void {
   }
 }
 
-/** The reply promises nothing durable, so that it goes at once. */
+/** Handles a heartbeat at a follower. The reply promises nothing durable, so it is sent at once. */
 export function handleHeartbeat(core: Core, message: Heartbeat): void {
-  // A recovering replica may have lost entries that the leader knows it to hold.
+  // A recovering replica may have lost entries that the leader believes it holds.
   commitTo(core, core.recovery === null ? message.commit : Math.min(message.commit, core.matched));
   const { readContext } = message;
   core.sendNow.push({
@@ -233,13 +254,16 @@ export function handleHeartbeat(core: Core, message: Heartbeat): void {
   });
 }
 
-/** Peers reply to appends, and the leader's own disk does so as well, by a message to itself. */
+/**
+ * Handles an ack or a rejection at the leader, including the ack that it sends itself after its own
+ * disk write.
+ */
 export function handleAppendReply(core: Core, message: AppendReply): void {
   const progress = progressOf(core, message.from);
   if (progress === undefined) return;
   progress.recentlyActive = true;
   if (message.rejected) {
-    // A rejection says nothing of what matches, so that `match` stays.
+    // A rejection says nothing about what matches, so `match` stays.
     const hint = core.log.findConflict(message.hintIndex, message.hintTerm);
     const next = message.hintTerm > 0 ? hint.index : message.hintIndex;
     if (progress.rejected(message.index, next)) sendAppend(core, progress, true);
@@ -261,8 +285,8 @@ export function handleAppendReply(core: Core, message: AppendReply): void {
 }
 
 /**
- * Commits what a quorum holds durably, if it is of this leader's own term: an older entry may be on
- * a majority of disks and still be replaced. An entry of this term commits all before it.
+ * Commits what a quorum holds durably, if it reaches this leader's own term: an older entry may be
+ * on a majority of disks and still be replaced. An entry of this term commits all before it.
  */
 export function advanceCommit(core: Core): void {
   const reached = committable(core, (id) => matchOf(core, id));
@@ -275,17 +299,21 @@ function matchOf(core: Core, id: ServerId): number {
   return progressOf(core, id)?.match ?? 0;
 }
 
+/**
+ * Returns the highest index that satisfies the commit rule: a quorum in 2 zones, and 2 cities
+ * (regions) if the membership requires that.
+ */
 function committable({ voterSets, config, log }: Core, match: (id: ServerId) => number): number {
   const reached = quorumReachedInZones(voterSets, match, config.zoneOf);
   if (log.membership.isWaived && reached >= log.membershipIndex) return reached;
-  // Any other entry that gives up the second city must itself reach that city.
+  // Except for a waiver, an entry that drops the two-city rule must itself reach the second city.
   if (!log.membership.inTwoCities && !log.committedMembership.inTwoCities) return reached;
   return Math.min(reached, reachedInTwoCities(membersOf(log.membership), match, config.cityOf));
 }
 
 /**
- * Each reply allows one more append, empty if need be, so that a stream with lost messages
- * recovers.
+ * Handles a heartbeat reply at the leader. It allows one more append, empty if need be, so that
+ * replication recovers from lost messages.
  */
 export function handleHeartbeatReply(core: Core, message: HeartbeatReply): void {
   const progress = progressOf(core, message.from);
@@ -295,8 +323,8 @@ export function handleHeartbeatReply(core: Core, message: HeartbeatReply): void 
     resendSnapshot(core, progress);
     return;
   }
-  // A peer that stood still answers all heartbeats at once, and an append for each answer would be
-  // more than the leader can send. Half an interval is enough, for replies come irregularly.
+  // A peer that was paused answers all heartbeats at once, and an append for each reply would be
+  // more than the leader can send. The limit is half an interval, because replies come irregularly.
   if (core.ticks - progress.liftedTick < core.config.heartbeatTicks / 2) return;
   progress.liftedTick = core.ticks;
   progress.paused = false;

@@ -64,7 +64,7 @@ describe('roles', () => {
 
   // Each server draws one of 17 values, so that the first of four survivors shares its tick in one
   // case of nine.
-  it.each([3, 5])('C6 of %d servers without a leader two seldom stand up in one tick', (size) => {
+  it.each([3, 5])('C6 of %d servers without a leader two seldom campaign in one tick', (size) => {
     const ids = Array.from({ length: size - 1 }, (_, i) => i + 2);
     let conflicts = 0;
     for (let seed = 1; seed <= 200; seed++) {
@@ -91,7 +91,7 @@ describe('roles and terms', () => {
     expect(only(node.flush(), 'voteReply')).toMatchObject([{ to: 3, granted: true }]);
   });
 
-  it.each(ROLES)('C2 a %s adopts a higher term; only a leader message tells the leader', (role) => {
+  it.each(ROLES)('C2 a %s adopts a higher term; only a leader message identifies the leader', (role) => {
     const snapshot = { index: 9, logTerm: 6, membership: votersOnly([1, 2, 3]) };
     for (const message of [
       heartbeat(3, 7),
@@ -145,7 +145,7 @@ describe('roles and terms', () => {
     );
   });
 
-  it('C5 the timeout is drawn anew at each turn, and every value of [min, max] comes up', () => {
+  it('C5 the timeout is drawn anew at each role change, and every value of [min, max] comes up', () => {
     const node = solo();
     const seen = new Set<number>();
     for (let term = 1; term < 600; term++) {
@@ -226,7 +226,7 @@ describe('roles and terms', () => {
     expect(texts(node)).toEqual(['1:', '1:a', '1:b']);
   });
 
-  it('a follower whose disk stands still does not campaign against a leader that it hears', () => {
+  it('a follower whose disk stalls does not campaign against a leader that it hears', () => {
     const node = solo({ term: 1 });
     node.raft.step(append(2, 1, [0, 0], entriesOf([1])));
     // The disk never syncs.

@@ -1,4 +1,4 @@
-/** A replica moves between its four roles here. It becomes leader only through candidacy. */
+/** Transitions between the four roles: follower, pre-candidate, candidate and leader. */
 import { type Core, drawCandidacyTicks, trace } from './core.ts';
 import { invariant } from './invariant.ts';
 import { dropForwardedReads, dropLeaderReads } from './reads.ts';
@@ -9,8 +9,8 @@ import { EntryKind, type ServerId } from './types.ts';
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Follows `leader`, or nobody if 0. The log stays as it is, for only an append that conflicts may
- * change it.
+ * Becomes a follower of `leader` in `term`, or of nobody if `leader` is 0. The log stays as it is,
+ * because only a conflicting append may truncate it.
  */
 export function becomeFollower(core: Core, term: number, leader: ServerId): void {
   invariant(term >= core.term, 'a term never falls');
@@ -25,7 +25,7 @@ export function becomeFollower(core: Core, term: number, leader: ServerId): void
   traceRole(core);
 }
 
-/** A pre-candidate keeps its term and vote, so that it disturbs nobody. */
+/** Becomes a pre-candidate, which keeps its term and vote, so that it disrupts nobody. */
 export function becomePreCandidate(core: Core): void {
   invariant(core.role !== 'leader', 'a leader never becomes pre-candidate');
   leaveRole(core);
@@ -34,7 +34,9 @@ export function becomePreCandidate(core: Core): void {
   traceRole(core);
 }
 
-/** A candidate votes for itself in the next term, which counts once it is durable. */
+/**
+ * Becomes a candidate in the next term, and votes for itself. That vote counts once it is durable.
+ */
 export function becomeCandidate(core: Core): void {
   invariant(core.role !== 'leader', 'a leader never becomes candidate');
   leaveRole(core);
@@ -48,8 +50,8 @@ export function becomeCandidate(core: Core): void {
 }
 
 /**
- * A leader begins its term with an empty entry, for it can't commit older ones without one of its
- * own term.
+ * Becomes leader and appends an empty entry, because older entries can't be committed without one
+ * of the leader's own term.
  */
 export function becomeLeader(core: Core): void {
   invariant(core.role === 'candidate', 'only a candidate becomes leader');
@@ -70,7 +72,8 @@ export function becomeLeader(core: Core): void {
 }
 
 /**
- * A message of this term's leader makes any other role a follower, and puts off the next campaign.
+ * Records a message from this term's leader: becomes its follower if need be, and resets the
+ * election timer.
  */
 export function hearLeader(core: Core, leader: ServerId): void {
   invariant(core.role !== 'leader', `two leaders in term ${core.term}: ${core.self} and ${leader}`);
@@ -86,7 +89,10 @@ export function hearLeader(core: Core, leader: ServerId): void {
   core.preVoteAttempts = 0;
 }
 
-/** The shell knows that the leader is dead. Term, vote and timers stay. */
+/**
+ * Makes a follower of `leader` forget it, because its process is known to be dead. Term, vote and
+ * timers stay.
+ */
 export function forgetLeader(core: Core, leader: ServerId): void {
   if (core.role !== 'follower' || leader === 0 || core.leader !== leader) return;
   dropForwardedReads(core);

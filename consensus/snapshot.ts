@@ -1,6 +1,6 @@
 /**
- * A peer whose next entry is compacted gets the state itself. The core sees only the snapshot's
- * mark: the shell moves the data, and steps the message at the receiver once it has all of it.
+ * Snapshots, for a peer whose next entry is compacted. This library handles only their metadata:
+ * the caller transfers the data, and steps the message at the receiver once all of it has arrived.
  */
 import { type Core, commitTo, progressOf, trace } from './core.ts';
 import { isMember } from './membership.ts';
@@ -10,13 +10,13 @@ import { ackAppend } from './replication.ts';
 import type { Membership, ServerId, Snapshot } from './types.ts';
 
 /**
- * A silent peer gets no snapshot, for it could not take it. Each peer gets one at a time, and no
- * entries meanwhile.
+ * Offers a peer the latest snapshot, unless the peer has been silent. It is sent no entries until
+ * that has ended.
  */
 export function sendSnapshot(core: Core, progress: Progress): void {
   if (!progress.recentlyActive) return;
   const mark = core.log.snapshot();
-  // The receiver would ignore a snapshot that doesn't know it as a member. A later one will.
+  // The receiver would ignore a snapshot that doesn't list it as a member. A later one will.
   if (mark === null || !mayTake(mark.membership, progress.id)) return;
   const { self, term } = core;
   if (progress.state !== 'snapshot')
@@ -34,20 +34,27 @@ export function sendSnapshot(core: Core, progress: Progress): void {
 }
 
 /**
- * Where commits need two cities, the entry that adds a learner may wait for that very learner, so no
- * snapshot could ever know it.
+ * Whether the server may install a snapshot with this membership. It must be a member, except under
+ * the two-city commit rule: there the entry that adds a learner may need that learner's ack, so no
+ * snapshot could ever list it.
  */
 function mayTake(membership: Membership, server: ServerId): boolean {
   return isMember(membership, server) || membership.inTwoCities === true;
 }
 
-/** The peer lives, so that the message may be lost or its state gone by now. */
+/**
+ * Offers the snapshot again to a live peer after `voteRefusalTicks`, because the message may be
+ * lost or the snapshot gone by now.
+ */
 export function resendSnapshot(core: Core, progress: Progress): void {
   if (core.ticks - progress.snapshotTick >= core.config.voteRefusalTicks)
     sendSnapshot(core, progress);
 }
 
-/** After a failure the leader waits for a heartbeat interval before it tries again. */
+/**
+ * Resumes probing a peer once its snapshot has arrived (`ok`) or failed. The peer stays paused
+ * until its next reply, so a failure is not retried at once.
+ */
 export function snapshotEnded(core: Core, peer: ServerId, ok: boolean): void {
   const progress = core.role === 'leader' ? progressOf(core, peer) : undefined;
   if (progress?.state !== 'snapshot') return;
@@ -56,8 +63,8 @@ export function snapshotEnded(core: Core, peer: ServerId, ok: boolean): void {
 }
 
 /**
- * The shell fetches the state before it steps the message, but not for a snapshot that is old or of
- * no use.
+ * Whether the snapshot would replace this replica's state, so that the caller must fetch its data
+ * before stepping the message. False if it is stale, unusable, or already covered by the log.
  */
 export function wantsSnapshot(core: Core, { term, index, logTerm, membership }: Snapshot): boolean {
   const { log } = core;
@@ -65,18 +72,18 @@ export function wantsSnapshot(core: Core, { term, index, logTerm, membership }: 
   return mayTake(membership, core.self) && !log.matches(index, logTerm);
 }
 
-/** The sender leads this term, as `Raft.step` has made sure. */
+/** Handles a snapshot at a follower. `Raft.step` has ensured that the sender leads this term. */
 export function handleSnapshot(core: Core, message: Snapshot): void {
   const { log } = core;
   const { index, logTerm, membership } = message;
   if (index <= log.commit) {
-    // The snapshot is older than the state here, which never goes back.
+    // The snapshot is no newer than the committed state, which never goes back.
     ackAppend(core, message.from, log.commit);
     return;
   }
   if (!mayTake(membership, core.self)) return;
   if (log.matches(index, logTerm)) {
-    // The log holds all of the snapshot, so that there is nothing to replace.
+    // The log already covers the snapshot, so there is nothing to replace.
     commitTo(core, index);
     ackAppend(core, message.from, index);
     return;

@@ -1,4 +1,4 @@
-/** What others may know of a replica. */
+/** A read-only view of a replica's state. */
 import { type Core, isVoter, ownTermCommitted } from './core.ts';
 import type { ProgressState } from './progress.ts';
 import type { LogPosition, Membership, Role, ServerId } from './types.ts';
@@ -9,21 +9,19 @@ export interface PeerStatus {
   readonly next: number;
   readonly state: ProgressState;
   readonly recentlyActive: boolean;
-  /**
-   * Only voters count for commits and elections, not learners nor members that are being removed.
-   */
+  /** Whether the peer is a voter. False for learners, and for members that are being removed. */
   readonly voter: boolean;
 }
 
 export interface RecoveryStatus {
   /**
-   * A recovering replica votes only for logs that reach this place. Null means that the place is
-   * unknown, so that it votes for none.
+   * The upper bound of the log before it lost entries. The replica votes only for logs that reach
+   * it, and for none if it is null (unknown).
    */
   readonly held: LogPosition | null;
   /**
-   * The replica is whole once its log is durable up to this index. 0 means that the leader has not
-   * told the index yet.
+   * The index up to which the log must be durable for the recovery to end. 0 until the current
+   * leader has set it.
    */
   readonly goal: number;
 }
@@ -31,25 +29,28 @@ export interface RecoveryStatus {
 export interface RaftStatus {
   readonly role: Role;
   readonly term: number;
-  /** The vote of this term, or 0. */
+  /** The server voted for in this term, or 0. */
   readonly vote: ServerId;
   readonly leader: ServerId;
   readonly commit: number;
   readonly applied: number;
   readonly lastIndex: number;
   /**
-   * A leader may serve reads once it has committed an entry of its own term, for only then it knows
-   * all that is committed.
+   * Whether this replica leads and has committed an entry of its own term. Only then does it know
+   * everything that is committed, and may serve reads.
    */
   readonly ownTermCommitted: boolean;
   /** The server that leadership is being transferred to, or 0. */
   readonly transferee: ServerId;
-  /** The membership of the last such entry in the log counts, committed or not. */
+  /** The membership in force: the latest one in the log, committed or not. */
   readonly membership: Membership;
   readonly membershipIndex: number;
-  /** Null unless this replica may lack entries that it once acknowledged. */
+  /**
+   * The recovery state while this replica may be missing entries that it once acknowledged, and
+   * otherwise null.
+   */
   readonly recovery: RecoveryStatus | null;
-  /** A leader lists all members by id, itself included. Other roles list none. */
+  /** On a leader, the progress of all members by id, itself included. Empty in other roles. */
   readonly peers: readonly PeerStatus[];
 }
 

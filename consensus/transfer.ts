@@ -1,14 +1,14 @@
 /**
- * A leadership transfer brings the transferee's log up to date, then tells it to campaign at once
- * (Raft's thesis, 3.10).
+ * Leadership transfer: brings the transferee's log up to date, then sends it TimeoutNow (Raft
+ * thesis, 3.10).
  */
 import { type Core, isVoter, progressOf } from './core.ts';
 import { sendAppend } from './replication.ts';
 import type { Refusal, ServerId } from './types.ts';
 
 /**
- * Starts a transfer or replaces the one under way, which a transfer to this leader itself ends.
- * Naming the same transferee again doesn't extend the time.
+ * Starts a leadership transfer, replacing any that is in progress. A transfer to this leader itself
+ * cancels it. Naming the same transferee again doesn't extend the timeout.
  */
 export function startTransfer(core: Core, to: ServerId): Refusal | undefined {
   if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
@@ -34,7 +34,10 @@ export function transferWhenCaughtUp(core: Core, from: ServerId): void {
   if (progressOf(core, from)?.match === core.log.lastIndex()) sendTimeoutNow(core);
 }
 
-/** A leader gives up a transfer that takes too long, and accepts proposals again. */
+/**
+ * Advances the timer of a leadership transfer. On timeout the leader abandons it, and accepts
+ * proposals again.
+ */
 export function tickTransfer(core: Core): void {
   if (core.transferee === 0) return;
   core.transferElapsed++;

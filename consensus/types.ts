@@ -1,61 +1,50 @@
 /**
- * What goes into and out of the consensus core. Every field is a plain number, boolean or byte
- * array, so that the shell can put a message on the wire and an entry on the disk without looking
- * into either.
- *
- * For each `Output` the caller does the following, in this order:
- * 1. It sends `sendNow`, serves `reads`, and applies `committed`. Nothing of this needs to wait.
- * 2. It installs `snapshot`, if any. It writes `entries`, after it has dropped all from
- * `entries[0].index` on, and then `hardState`.
- * 3. It syncs the disk, if `mustSync`.
- * 4. It calls `raft.durable(term, index)` with `durable`, if that is not null.
- * 5. It sends `sendAfterDurable`, and passes messages to itself to `raft.step`.
- *
- * Several outputs may be in flight, but steps 2 to 5 keep their order: an output that has nothing
- * to write still waits for the earlier ones, since its messages may speak of their entries.
+ * The inputs and outputs of the Raft library. Every field is a plain number, boolean or byte array,
+ * so that the caller can send a message or store an entry without interpreting it.
  */
 
-/** Servers are 1 to 65_535, and 0 means none. */
+/** A server's id, from 1 to 65_535. 0 means none. */
 export type ServerId = number;
 
 export const SERVER_ID_MAX = 65_535;
 
 /**
- * The numbers are the log format, so that none is ever used again. A membership entry holds an
- * encoded `Membership`, and state machines skip it like an empty one.
+ * The kinds of log entry. The numbers are stored in the log, so none may be reused. A membership
+ * entry holds an encoded `Membership`, and state machines skip it like an empty one.
  */
 export const EntryKind = { empty: 0, command: 1, membership: 2 } as const;
 
-/** All lists ascend without repeats. All are empty at a new server that waits to be added. */
+/**
+ * The configuration of a Raft group. All lists are ascending, without duplicates. All are empty at
+ * a new server that is waiting to be added.
+ */
 export interface Membership {
   readonly voters: readonly ServerId[];
-  /**
-   * While a joint change is under way, these are the voters before it, whose majority is needed
-   * too.
-   */
+  /** During joint consensus, the old voters, whose majority is needed too. Otherwise empty. */
   readonly outgoing: readonly ServerId[];
-  /** Learners get the log and count for nothing. None of them is a voter of either half. */
+  /** Servers that receive the log but don't vote. None of them is in `voters` or `outgoing`. */
   readonly learners: readonly ServerId[];
-  /** These outgoing voters become learners when the joint change ends. */
+  /** The outgoing voters that become learners when the joint change ends. */
   readonly learnersNext: readonly ServerId[];
   /**
-   * The registry decides on members in a log of its own, and this is the index of the decision that
-   * the membership follows, or 0. A membership never follows an earlier decision than the one
-   * before it.
+   * The log index, in the cluster registry (the metadata group), of the decision that this
+   * membership implements, or 0. It never decreases from one membership to the next.
    */
   readonly follows: number;
-  /** If this is set, a commit needs members of two cities, and not only of two zones. */
+  /** Set if a commit must be stored in two cities (regions), and not only in two zones. */
   readonly inTwoCities?: true;
   /**
-   * The number of the last permission to go on in one city that was used, or that must not be used
-   * any more. It never falls.
+   * The number of the last waiver (a permission to commit in one city only) that was used or
+   * invalidated. It never decreases.
    */
   readonly waiver?: number;
-  /** The rule of two cities was given up by a waiver, and has not been taken up since. */
+  /** Set while the two-city commit rule is suspended by a waiver from the tie-breaker. */
   readonly isWaived?: true;
 }
 
-/** The log may start after `index`, where a snapshot holds the state. */
+/**
+ * A snapshot's metadata. The snapshot holds the state up to `index`, so the log may start after it.
+ */
 export interface SnapshotMark {
   readonly index: number;
   /** The term of the entry at `index`. */
@@ -64,7 +53,7 @@ export interface SnapshotMark {
   readonly membership: Membership;
 }
 
-/** Nobody changes an entry, nor the bytes of `payload`. */
+/** A Raft log entry. It is immutable, including the bytes of `payload`. */
 export interface Entry {
   readonly term: number;
   readonly index: number;
@@ -72,13 +61,16 @@ export interface Entry {
   readonly payload: Uint8Array;
 }
 
-/** Logs are compared by the term of their last entry first, then by its index. */
+/** The end of a log. Positions are compared by term first, then by index. */
 export interface LogPosition {
   readonly term: number;
   readonly index: number;
 }
 
-/** The hard state must survive a crash beside the log. `commit` alone may be behind after one. */
+/**
+ * The state that is persisted beside the log. Term and vote must survive a crash, but `commit` may
+ * be stale after one.
+ */
 export interface HardState {
   readonly term: number;
   readonly vote: ServerId;
@@ -97,7 +89,10 @@ interface Envelope {
   readonly term: number;
 }
 
-/** A pre-vote asks whether a voter would vote for the sender, and changes nothing at the voter. */
+/**
+ * A pre-vote request: asks whether a voter would vote for the sender, and changes nothing at the
+ * voter.
+ */
 export interface PreVote extends Envelope {
   readonly type: 'preVote';
   readonly lastIndex: number;
@@ -114,8 +109,8 @@ export interface Vote extends Envelope {
   readonly lastIndex: number;
   readonly lastTerm: number;
   /**
-   * A leader has asked for this campaign by a transfer, so that voters must not refuse it for that
-   * leader's sake.
+   * Whether the election is deliberate, as in a leadership transfer, so that voters must not refuse
+   * it because they hear a leader.
    */
   readonly forced: boolean;
 }
@@ -127,12 +122,12 @@ export interface VoteReply extends Envelope {
 
 export interface Append extends Envelope {
   readonly type: 'append';
-  /** The entry before `entries[0]` has this index and term. */
+  /** The index of the entry before `entries[0]`. `prevTerm` is its term. */
   readonly prevIndex: number;
   readonly prevTerm: number;
   /**
-   * The leader's commit counts at the follower only as far as this message shows that the logs are
-   * equal.
+   * The leader's commit index. The follower adopts it only as far as this message proves that the
+   * logs match.
    */
   readonly commit: number;
   readonly entries: readonly Entry[];
@@ -140,15 +135,12 @@ export interface Append extends Envelope {
 
 export interface AppendReply extends Envelope {
   readonly type: 'appendReply';
-  /**
-   * An accepting reply names the last index that the append covered, a rejecting one the append's
-   * `prevIndex`.
-   */
+  /** If accepted, the last index that the append covered. If rejected, the append's `prevIndex`. */
   readonly index: number;
   readonly rejected: boolean;
   /**
-   * A rejecting reply names the greatest index and term of the follower's log that may match.
-   * Others carry 0.
+   * If rejected, the highest index at which the follower's log may match, and `hintTerm` is its
+   * term. Otherwise both are 0.
    */
   readonly hintIndex: number;
   readonly hintTerm: number;
@@ -156,9 +148,9 @@ export interface AppendReply extends Envelope {
 
 export interface Heartbeat extends Envelope {
   readonly type: 'heartbeat';
-  /** The leader names no more than the follower is known to hold. */
+  /** The leader's commit index, capped at what the follower is known to hold. */
   readonly commit: number;
-  /** The reply echoes the number of the latest round of reads, or 0. */
+  /** The number of the latest ReadIndex round, or 0 if no read is waiting. The reply echoes it. */
   readonly readContext: number;
 }
 
@@ -167,12 +159,12 @@ export interface HeartbeatReply extends Envelope {
   readonly readContext: number;
 }
 
-/** The leader tells the transferee to campaign at once, without pre-votes. */
+/** A leader's request that the receiver campaign at once, without pre-vote. */
 interface TimeoutNow extends Envelope {
   readonly type: 'timeoutNow';
 }
 
-/** A follower asks the leader from which index on it may answer a read. */
+/** A follower's request for the index at which it may serve a linearizable read. */
 export interface Read extends Envelope {
   readonly type: 'read';
   readonly context: number;
@@ -185,8 +177,9 @@ export interface ReadReply extends Envelope {
 }
 
 /**
- * The leader sends a snapshot where it has compacted the next entry. The message is an offer to the
- * shell, which fetches the books and then steps it with the mark that it got.
+ * A leader's offer of a snapshot, sent when the peer's next entry is compacted. It has only
+ * metadata: the receiving server fetches the data, and then steps the message with the metadata of
+ * what it got.
  */
 export interface Snapshot extends Envelope {
   readonly type: 'snapshot';
@@ -197,8 +190,8 @@ export interface Snapshot extends Envelope {
 }
 
 /**
- * A follower has lost entries after `index` that it had acknowledged, and asks the leader how far
- * it must be whole.
+ * A follower's report that it has lost entries after `index` that it may have acknowledged. It asks
+ * the leader how far it must catch up.
  */
 export interface Recover extends Envelope {
   readonly type: 'recover';
@@ -209,7 +202,7 @@ export interface Recover extends Envelope {
 export interface RecoverReply extends Envelope {
   readonly type: 'recoverReply';
   readonly context: number;
-  /** The leader's last index. */
+  /** The leader's last index, up to which the follower must restore its log. */
   readonly index: number;
 }
 
@@ -230,75 +223,95 @@ export type Message =
   | RecoverReply;
 
 /**
- * The core reads the log here, and the shell writes it from `Output.entries`. Ranges are half open:
- * [lo, hi). The core reads an entry only once it is durable, so that entries may show here earlier.
+ * Read access to the stored log, which the caller writes from `RaftOutput.entries`. Ranges are half
+ * open: [lo, hi). An entry is read only once it was reported durable, so the store may expose it
+ * earlier.
  */
 export interface LogStore {
-  /** A new log begins at 1. */
+  /** Returns the first index that is not compacted. A new log begins at 1. */
   firstIndex(): number;
-  /** An empty log ends at `firstIndex() - 1`. */
+  /** Returns the last index, which is `firstIndex() - 1` for an empty log. */
   lastIndex(): number;
-  /** The term is known from `firstIndex() - 1` to `lastIndex()`, and 0 for index 0. */
+  /**
+   * Returns the term of the entry at `index`, from `firstIndex() - 1` to `lastIndex()`. It is 0 for
+   * index 0.
+   */
   term(index: number): number;
   /**
-   * Returns the first entries of [lo, hi) that have `maxBytes` of payload together, but at least
+   * Returns the first entries of [lo, hi) with at most `maxBytes` of payload in total, but at least
    * one if lo < hi.
    */
   entries(lo: number, hi: number, maxBytes: number): Entry[];
-  /** The membership as of `firstIndex() - 1`, or null for a log that began empty. */
+  /** Returns the membership as of `firstIndex() - 1`, or null for a log that began empty. */
   startMembership(): Membership | null;
-  /**
-   * All membership entries that the log holds, ascending. The core reads them at the start only.
-   */
+  /** Returns all membership entries in the log, ascending. It is called only at startup. */
   memberships(): readonly Entry[];
   /**
-   * The newest state that a follower can be given, or null if there is none now. It reaches
-   * `firstIndex() - 1` at least, and only what is applied.
+   * Returns the metadata of the newest snapshot for a follower, or null if there is none now. Its
+   * index is at least `firstIndex() - 1`, and at most the applied index.
    */
   snapshot(): SnapshotMark | null;
 }
 
-/** The caller's duties for an output are listed at the top of `types.ts`. */
+/**
+ * A batch of work for the caller, like etcd's `Ready`. The caller must, in this order:
+ * 1. send `sendNow`, serve `reads`, and apply `committed`, none of which waits for the disk;
+ * 2. install `snapshot`, if any, write `entries` after dropping all from `entries[0].index` on, and
+ *    then write `hardState`;
+ * 3. sync the disk, if `mustSync`;
+ * 4. call `raft.durable(term, index)` with `durable`, if that is not null;
+ * 5. send `sendAfterDurable`, and pass the messages to itself to `raft.step`.
+ *
+ * Several outputs may be in flight, but steps 2 to 5 keep their order: an output with nothing to
+ * write still waits for the earlier ones, because its messages may refer to their entries.
+ */
 export interface Output {
   readonly sendNow: readonly Message[];
   /**
-   * The snapshot replaces the state and all entries held before, so that the log starts after it.
-   * It is written before `entries` and `hardState`, and durable with them.
+   * A snapshot to install, or null. It replaces the state and the whole log. It must be written
+   * before `entries` and `hardState`, and be durable with them.
    */
   readonly snapshot: SnapshotMark | null;
-  /** The entries to write have no gaps between them. */
+  /** Consecutive entries to write to the log. */
   readonly entries: readonly Entry[];
-  /** Null unless term, vote or commit have changed. */
+  /** The hard state to write, or null if term, vote and commit are unchanged. */
   readonly hardState: HardState | null;
-  /** Entries, a snapshot, a new term and a new vote need a sync. A new commit alone needs none. */
+  /**
+   * Whether the write must be synced: true for entries, a snapshot, or a new term or vote, but not
+   * for a new commit index alone.
+   */
   readonly mustSync: boolean;
-  /** The shell passes this to `Raft.durable` once this output and all before it are on disk. */
+  /**
+   * The arguments for `Raft.durable`, to be passed once this output and all earlier ones are on
+   * disk. Null if no call is needed.
+   */
   readonly durable: { readonly term: number; readonly index: number } | null;
   readonly sendAfterDurable: readonly Message[];
-  /** The entries to apply next, in order. Each comes once, after it is durable here. */
+  /** The entries to apply next, in order. Each is handed out once, after it is durable here. */
   readonly committed: readonly Entry[];
-  /** A read may be served once its index is applied. */
+  /** Confirmed linearizable reads. Each may be served once its `index` is applied. */
   readonly reads: readonly { readonly context: number; readonly index: number }[];
-  /** No answer can come any more for these reads, so that the caller must ask again. */
+  /** The contexts of reads that will never be confirmed, which the caller must request again. */
   readonly readsDropped: readonly number[];
   /**
-   * A recovering replica is whole again, which the shell must note durably before the next start.
+   * True once a replica that had lost entries has recovered them. The caller must record that
+   * durably before the next start.
    */
   readonly recovered: boolean;
 }
 
-/** Each code exists because a caller acts differently on it. */
+/** Why a proposal, read, leadership transfer or membership change was refused. */
 export type Refusal =
   | { readonly refused: 'not_leader'; readonly leader: ServerId }
   | { readonly refused: 'transferring' }
   | { readonly refused: 'quota_exceeded' }
-  /** A leader that is not a voter any more only brings its own removal to an end. */
+  /** The leader is no longer a voter, and only completes its own removal. */
   | { readonly refused: 'removed' }
   /** An earlier change, or the first entry of this leader's term, is not committed yet. */
   | { readonly refused: 'change_in_flight' }
   | { readonly refused: 'membership_invalid'; readonly reason: string };
 
-/** Tests and the simulator check the trace, in which events stand as they happened. */
+/** A state change of a replica, reported as it happens, for tests and the simulator to check. */
 export type TraceEvent =
   | {
       readonly kind: 'role';
@@ -329,7 +342,7 @@ export type TraceEvent =
       readonly kind: 'membership';
       readonly self: ServerId;
       readonly term: number;
-      /** The entry or the snapshot at this index brought the membership. */
+      /** The index of the entry or snapshot that introduced the membership. */
       readonly index: number;
       readonly membership: Membership;
     }
@@ -355,60 +368,65 @@ export type TraceEvent =
 export interface RaftConfig {
   readonly self: ServerId;
   /**
-   * This membership counts while the log holds none. With empty lists the replica waits to be
-   * added.
+   * The initial membership, which applies while the log holds none. With empty lists the replica
+   * waits to be added.
    */
   readonly membership: Membership;
   /**
-   * Any number may stand for a zone, and `UNKNOWN_ZONE` for that of an unknown server. A commit
-   * needs acks of two zones where the voters have two.
+   * Returns any number that identifies the server's zone, or `UNKNOWN_ZONE`. A commit needs acks
+   * from 2 zones if the voters span that many.
    */
   readonly zoneOf: (server: ServerId) => number;
   /**
-   * Cities are numbered as zones are. They count for a commit where the membership says
-   * `inTwoCities`, and a peer of another city gets fewer appends while no commit needs it.
+   * Returns any number that identifies the server's city (region), or `UNKNOWN_ZONE`. Cities matter
+   * for commits under `inTwoCities`, and a peer in another city gets fewer appends while no commit
+   * needs it.
    */
   readonly cityOf: (server: ServerId) => number;
-  /** A leader sends heartbeats every 10 ticks, which are 50 ms. */
+  /** The interval between a leader's heartbeats. By default 10 ticks, or 50 ms. */
   readonly heartbeatTicks: number;
   /**
-   * A voter refuses candidates while it heard a leader less than this many ticks ago, and a leader
-   * checks as often that it hears a quorum. All voters have the same value: 60.
+   * How long after hearing a leader a voter refuses candidates, and also the leader's CheckQuorum
+   * interval. It must be the same on all voters: by default 60 ticks.
    */
   readonly voteRefusalTicks: number;
   /**
-   * The candidacy timeout, which others call election timeout, is drawn anew each time between
-   * these two. Servers of the leader's city have 64 to 80, remote ones 200 to 260. The least must
-   * be above `voteRefusalTicks`, or survivors would refuse each other.
+   * The shortest election (candidacy) timeout. Each timeout is drawn at random up to
+   * `candidacyTicksMax`: by default 64 to 80 ticks in a city that leads, and 200 to 260 in remote
+   * ones. It must be above `voteRefusalTicks`, or the survivors of a leader would refuse each
+   * other.
    */
   readonly candidacyTicksMin: number;
   readonly candidacyTicksMax: number;
   /**
-   * A refused or unanswered pre-vote is repeated after about one round trip between cities, which
-   * is 8, then after twice that, up to the candidacy timeout.
+   * The first delay before a refused or unanswered pre-vote is retried: about one round trip
+   * between regions, usually 8 ticks. It doubles with each attempt, up to the election timeout.
    */
   readonly preVoteRetryTicks: number;
-  /** An append holds so many bytes of entries, usually 1 MiB, but at least one entry. */
+  /** The maximum payload of one append message. A single larger entry is still sent. */
   readonly maxAppendBytes: number;
-  /**
-   * Appends with entries that a peer has not acknowledged yet are bounded by count and by bytes.
-   */
+  /** The maximum number of unacknowledged appends with entries, per peer. */
   readonly maxInflightAppends: number;
   readonly maxInflightBytes: number;
-  /** A peer that lacks committed entries has no more than this many bytes in flight. */
+  /** The maximum bytes in flight to a peer that is catching up on committed entries. */
   readonly maxCatchUpBytes: number;
-  /** This many bytes may be proposed and not committed. */
+  /**
+   * The maximum bytes that are proposed and not yet committed. Further proposals get
+   * `quota_exceeded`.
+   */
   readonly maxUncommittedBytes: number;
-  /** This many bytes may be committed and not applied. */
+  /** The maximum bytes of committed entries that are handed out and not yet applied. */
   readonly maxCommittedBytesPerOutput: number;
   /**
-   * If this is set, followers learn that a command is committed with the next append or heartbeat,
-   * and not by a message of its own. That saves half of the messages where commands come singly.
+   * Whether followers learn of a command's commit only with the next append or heartbeat, instead
+   * of by an extra message. That halves the messages when commands come one at a time.
    */
   readonly delaysCommits?: boolean;
-  /** Ticks count on from this number. Groups whose counts are equal send their heartbeats together. */
+  /**
+   * The initial tick count, by default 0. Groups with equal counts send their heartbeats together.
+   */
   readonly ticks?: number;
-  /** Returns an even uint32 from a seed of the caller's. */
+  /** Returns a uniformly distributed uint32 from the caller's seeded generator. */
   readonly random: () => number;
   readonly trace?: (event: TraceEvent) => void;
 }

@@ -1,6 +1,4 @@
-/**
- * Raft's safety properties (Figure 3 of its paper) are checked over the whole history of a cluster.
- */
+/** Checks Raft's safety properties (Figure 3 of the paper) over the whole history of a cluster. */
 import { decodeMembership, voterSetsOf } from '../membership.ts';
 import {
   type Entry,
@@ -17,31 +15,32 @@ export class SafetyError extends Error {
   override readonly name = 'SafetyError';
 }
 
-/** Terms stay far below this, so that a term and an index fit one number. */
+/** An upper bound for terms, so that a term and an index can be packed into one number. */
 const TERM_MAX = 2 ** 20;
 
 export class Checker {
   readonly #leaders = new Map<number, string>();
-  /** All entries that any replica has ever applied: that of index i stands at i - 1. */
+  /** All entries that any replica has ever applied. The entry of index i is at i - 1. */
   readonly committed: Entry[] = [];
   /**
-   * The terms of all entries that anyone has declared committed: that of index i stands at i - 1.
+   * The terms of all entries that any replica has declared committed. The term of index i is at i -
+   * 1.
    */
   readonly #commitTerms: number[] = [];
   /**
    * All entries that any log has ever held, by index and term, with the term of the entry before.
    */
   readonly #written = new Map<number, { readonly entry: Entry; readonly before: number }>();
-  /** How far leaders of each term have committed. */
+  /** The highest commit index seen in each term. */
   readonly #committedIn = new Map<number, number>();
   highestTerm = 0;
-  /** The checker calls this for each entry when it is first applied. */
+  /** Called for each entry when any replica first applies it. */
   onCommitted: (entry: Entry) => void = () => {};
 
   /**
-   * A term has one leader at most, also after restarts, and each leader holds all that was committed
-   * in earlier terms. Late votes may elect one of a term that is long over: it need not have what
-   * was committed since, and can commit nothing.
+   * Checks Election Safety and Leader Completeness: a term has at most one leader, even across
+   * restarts, and each leader holds all that was committed in earlier terms. Late votes may elect a
+   * leader of a term that is long over: it need not have later commits, and can commit nothing.
    */
   onEvent(node: SimNode, incarnation: number, event: TraceEvent): void {
     this.highestTerm = Math.max(this.highestTerm, event.term);
@@ -64,7 +63,10 @@ export class Checker {
     checkHolds(node, declared, this.#commitTerms[declared - 1]);
   }
 
-  /** No two replicas apply different entries at an index, and none before it is durable there. */
+  /**
+   * Checks State Machine Safety: no two replicas apply different entries at an index, and none
+   * applies an entry before it is durable there.
+   */
   onApply(node: SimNode, entry: Entry): void {
     const { id, disk } = node;
     if (
@@ -89,8 +91,8 @@ export class Checker {
   }
 
   /**
-   * An index and a term stand for one entry and one entry before it, in every log and for ever. By
-   * induction everything before is the same too. Memberships are checked as they come into a log.
+   * Checks Log Matching: an index and a term identify one entry and its predecessor, in every log
+   * and for ever, and so by induction the whole prefix. Also checks new memberships.
    */
   onWrite(node: SimNode, entries: readonly Entry[]): void {
     const first = entries[0];
@@ -112,8 +114,8 @@ export class Checker {
   }
 
   /**
-   * No two replicas declare different entries committed at an index. The caller has just taken the
-   * outputs of `node`.
+   * Checks that no two replicas declare different entries committed at an index. Call it just after
+   * taking the node's outputs.
    */
   onCommitMoved({ id, raft, accepted }: SimNode): void {
     const { commit } = raft;
@@ -131,8 +133,8 @@ export class Checker {
   }
 
   /**
-   * A committed entry is on the disks of a majority of each half, and in two zones if there are
-   * two. A disk that has lost entries counts as holding what it had acknowledged.
+   * Checks that a committed entry is on the disks of a majority of each voter set, and in two zones
+   * if there are two. A disk that has lost entries counts as holding what it had acknowledged.
    */
   checkQuorumHolds(leader: SimNode, nodes: readonly SimNode[], index: number): void {
     const { zoneOf } = leader.config;
@@ -153,10 +155,7 @@ export class Checker {
     }
   }
 
-  /**
-   * A snapshot stands for the first entries that were applied, and for the membership that came
-   * with them.
-   */
+  /** Checks that a snapshot's term and membership match the applied entries up to its index. */
   checkMark(mark: SnapshotMark, configured: Membership): void {
     const last = this.committed[mark.index - 1];
     if (last?.term !== mark.term)
@@ -167,7 +166,7 @@ export class Checker {
       throw new SafetyError(`a snapshot of ${mark.index} has members of another index`);
   }
 
-  /** Entries with the same index and term are the same, and so are those before them. */
+  /** Checks Log Matching between all pairs of current logs. */
   checkLogs(nodes: readonly SimNode[]): void {
     for (let a = 0; a < nodes.length; a++) {
       for (let b = a + 1; b < nodes.length; b++)
@@ -182,14 +181,16 @@ function checkHolds({ id, accepted }: SimNode, index: number, term: number | und
     throw new SafetyError(`leader ${id} lacks committed entry ${index} of term ${term}`);
 }
 
-/** Messages hand entries on as they are, so that both are mostly one object. */
+/**
+ * Whether two entries are equal. Usually they are one object, because messages don't copy entries.
+ */
 function same(one: Entry, other: Entry): boolean {
   return one === other || entryText(one) === entryText(other);
 }
 
 const isMembership = ({ kind }: Entry): boolean => kind === EntryKind.membership;
 
-/** A majority by one membership and one by the next always share a voter. */
+/** Checks that any quorums of two consecutive memberships share a voter. */
 function checkMemberships({ id, accepted, config }: SimNode, entries: readonly Entry[]): void {
   const [first] = entries;
   const last = accepted.memberships().findLast(({ index }) => index < (first?.index ?? 0));

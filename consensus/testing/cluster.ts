@@ -1,5 +1,6 @@
 /**
- * A whole group for tests: replicas on simulated disks, and a network that loses, holds and cuts.
+ * A Raft group for tests: replicas on simulated disks, and a network that can lose and delay
+ * messages, and be partitioned.
  */
 import type { Message, RaftConfig, ServerId } from '../types.ts';
 import { Checker } from './checker.ts';
@@ -8,7 +9,7 @@ import { encode, entryText, type NodeOptions, SimNode } from './node.ts';
 
 export interface ClusterOptions {
   readonly size?: number;
-  /** All servers are voters at the start if this names none. The others wait to be added. */
+  /** The initial voters, by default all servers. The others wait to be added. */
   readonly voters?: readonly ServerId[];
   readonly config?: Partial<RaftConfig> | ((id: ServerId) => Partial<RaftConfig>);
   readonly nodes?: (id: ServerId) => NodeOptions;
@@ -18,15 +19,15 @@ export class Cluster {
   readonly nodes: SimNode[];
   readonly ids: readonly ServerId[];
   readonly checker = new Checker();
-  /** These messages are in flight. */
+  /** The messages in flight. */
   network: Message[] = [];
-  /** `hold` sets these messages aside until `release`. */
+  /** The messages that `hold` has set aside until `release`. */
   held: Message[] = [];
   readonly #cuts = new Set<string>();
-  /** The network loses messages for which this is true. */
+  /** Selects the messages that the network loses. */
   drop: (message: Message) => boolean = () => false;
   hold: (message: Message) => boolean = () => false;
-  /** The writes of these servers end only by `sync`. */
+  /** The servers with slow disks, whose writes complete only by `sync`. */
   readonly slow = new Set<ServerId>();
   onMessage: (message: Message, fate: 'delivered' | 'held' | 'lost') => void = () => {};
   readonly #incarnations = new Map<ServerId, number>();
@@ -64,7 +65,7 @@ export class Cluster {
     return !this.#cuts.has(`${from}>${to}`) && this.node(to).alive;
   }
 
-  /** The message arrives unless it is cut, dropped or held. */
+  /** Delivers a message, unless its link is cut or it is dropped or held. */
   deliver(message: Message): void {
     if (this.hold(message)) {
       this.onMessage(message, 'held');
@@ -78,7 +79,7 @@ export class Cluster {
   }
 
   /**
-   * These servers take their outputs, and sync them unless their disk is slow. Nothing is
+   * Makes these servers process their outputs, and sync them unless their disk is slow. Nothing is
    * delivered.
    */
   turn(ids: readonly ServerId[]): void {
@@ -96,8 +97,8 @@ export class Cluster {
   }
 
   /**
-   * In a round all servers turn, and then the messages arrive that were in flight. Returns whether
-   * anything moved.
+   * Runs one round: the servers process their outputs, and then the messages in flight arrive.
+   * Returns whether there were any.
    */
   round(ids: readonly ServerId[] = this.ids): boolean {
     this.turn(ids);
@@ -113,7 +114,7 @@ export class Cluster {
     this.checker.checkLogs(this.nodes);
   }
 
-  /** Everything settles after each tick. */
+  /** Ticks the servers `count` times, and settles the cluster after each tick. */
   tick(count = 1, ids: readonly ServerId[] = this.ids): void {
     for (let i = 0; i < count; i++) {
       for (const id of ids) if (this.node(id).alive) this.node(id).raft.tick();
@@ -193,7 +194,7 @@ export class Cluster {
     this.node(id).restart();
   }
 
-  /** Writes the entries that a replica has accepted as `term:payload`. */
+  /** Returns the entries that a replica has accepted, each as `term:payload`. */
   log(id: ServerId): string[] {
     return this.node(id).accepted.entriesHeld.map(entryText);
   }

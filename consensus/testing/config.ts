@@ -1,11 +1,11 @@
 /**
- * Tests run with the settings of production, a seeded generator, and small limits where they ask
- * for them.
+ * Raft settings for tests: production's timers and a seeded generator, with overrides for small
+ * limits.
  */
 import { votersOnly } from '../membership.ts';
 import type { RaftConfig, ServerId } from '../types.ts';
 
-/** The generator is mulberry32, whose numbers are uint32. */
+/** Returns a seeded uint32 generator (mulberry32). */
 export function seeded(seed: number): () => number {
   let state = seed >>> 0;
   return () => {

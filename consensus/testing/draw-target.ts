@@ -2,8 +2,9 @@ import { isMember, type MembershipTarget, NO_MEMBERS } from '../membership.ts';
 import type { Membership, ServerId } from '../types.ts';
 
 /**
- * A new voter is a learner first. It may need a snapshot to get the very entry that makes it a
- * voter, and no snapshot knows it before that entry is committed.
+ * Draws a random membership change. A new voter is always a learner first, because it may need a
+ * snapshot to get the entry that makes it a voter, and no snapshot lists it before that entry is
+ * committed.
  */
 export function drawTarget(
   { voters, outgoing, learners }: Membership,

@@ -1,29 +1,29 @@
 /**
- * A walk that never came to the rare paths proves little, so each of these must come up within
- * `PATHS_STEPS` steps.
+ * How often random walks have hit each kind of event. Each must occur within `PATHS_STEPS` steps,
+ * because a walk that misses the rare paths proves little.
  */
 interface PathCounts {
   elections: number;
   crashes: number;
   commits: number;
   reads: number;
-  /** A transfer counts when the transferee has taken over. */
+  /** Leadership transfers in which the transferee took over. */
   transfers: number;
   resignations: number;
-  /** A truncation replaces entries by those of another leader. */
+  /** Truncations, in which another leader's entries replaced a log's tail. */
   truncations: number;
-  /** A truncation has taken these memberships back. */
+  /** Membership entries that a truncation rolled back. */
   membershipsTakenBack: number;
   compactions: number;
-  /** A snapshot took the place of a log. */
+  /** Snapshots that replaced a log. */
   snapshots: number;
   simpleChanges: number;
-  /** A joint change counts once its end is committed. */
+  /** Joint changes whose end was committed. */
   jointChanges: number;
   learnersPromoted: number;
-  /** A disk lost entries that it had acknowledged. */
+  /** Times that a disk lost acknowledged entries. */
   losses: number;
-  /** After these losses no majority was left whole. */
+  /** Losses of entries that left no intact majority. */
   lossesOfMost: number;
   recoveries: number;
 }
@@ -65,7 +65,10 @@ export function addCounts(sum: ExplorerReport, report: ExplorerReport): void {
   }
 }
 
-/** Short walks need not meet every path. */
+/**
+ * Returns the kinds of event that never occurred, or none if there were too few steps to expect
+ * all.
+ */
 export function pathsMissed(report: ExplorerReport): string[] {
   return report.steps < PATHS_STEPS ? [] : NAMES.filter((name) => report[name] === 0);
 }

@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import { exploreMany } from './explorer.ts';
 import { noCounts, pathsMissed } from './explorer-counts.ts';
 
-// The explorer walks at random over groups of servers until so many steps are done:
+// Runs random walks over Raft groups until `--steps` steps are done:
 //     node consensus/testing/explorer-main.ts --steps 1000000 --seed 1 --nodes 3
 // A failure names its seed, and `--seed S --steps N --walk N` repeats that walk alone.
 

@@ -19,7 +19,7 @@ export function explore(options: WalkOptions): ExplorerReport {
   return walk.report();
 }
 
-/** Each walk has the next seed. */
+/** Runs walks of `walkSteps` steps with consecutive seeds, until `steps` are done in total. */
 export function exploreMany(
   options: WalkOptions & { readonly walkSteps: number },
   onWalk: (sum: ExplorerReport) => void = () => {},

@@ -1,9 +1,9 @@
-/** Which disks may lose entries, so that the group can still go on. */
+/** Decides which disks a random walk may make lose entries, so that the group can still recover. */
 import { isUpToDate } from '../log.ts';
 import { voterSetsOf } from '../membership.ts';
 import type { ArrayLog, SimNode } from './node.ts';
 
-/** Some servers know of a change of members and others don't. */
+/** Whether the servers disagree on the membership. */
 function isChanging(nodes: readonly SimNode[]): boolean {
   const known = nodes.map(({ raft }) => raft.status().membership);
   const sets = known.filter(({ voters }) => voters.length > 0).map((set) => JSON.stringify(set));
@@ -11,9 +11,9 @@ function isChanging(nodes: readonly SimNode[]): boolean {
 }
 
 /**
- * No set of voters that anybody goes by may have a majority that has lost entries. While members
- * change even that is not enough: the longest whole log may need votes by the new set, of servers
- * that have newer entries, or had them.
+ * Whether `node` may lose entries while every server's voter sets keep an intact majority. During a
+ * membership change even that is not enough: the longest intact log may need votes from the new
+ * set, of servers that have or had newer entries.
  */
 export function mayLose(nodes: readonly SimNode[], node: SimNode): boolean {
   if (isChanging(nodes) && (nodes.some(isIll) || !leavesSuccessor(nodes, node, false)))
@@ -26,15 +26,18 @@ export function mayLose(nodes: readonly SimNode[], node: SimNode): boolean {
   );
 }
 
-/** Too few servers may be left whole for a majority, as long as one of them can still lead. */
+/**
+ * Whether `node` may lose entries although no intact majority remains, because some server can
+ * still be elected.
+ */
 export function mayLoseMost(nodes: readonly SimNode[], node: SimNode): boolean {
   const isLost = nodes.some((one) => one.recovering && one.held === null);
   return !isLost && !isChanging(nodes) && leavesSuccessor(nodes, node, true);
 }
 
 /**
- * Without the entries of `node`, another server must hold all that the voters it needs have ever
- * held. With `votes` it gets the vote of `node` too, which knows how far its log went.
+ * Whether another server could be elected without the entries of `node`: it must hold all that its
+ * voters have ever held. With `votes`, `node` may vote too, because it knows how far its log went.
  */
 function leavesSuccessor(nodes: readonly SimNode[], node: SimNode, votes: boolean): boolean {
   return nodes.some((successor) => {

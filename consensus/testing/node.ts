@@ -20,10 +20,13 @@ const NEW_HARD: HardState = { term: 0, vote: 0, commit: 0 };
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-/** An entry is written as `term:payload`. */
+/** Formats an entry as `term:payload`. */
 export const entryText = (entry: Entry): string => `${entry.term}:${decode(entry.payload)}`;
 
-/** Entries up to `base` are compacted into `start`. */
+/**
+ * An in-memory `LogStore`. Entries up to `base` are compacted, and `start` is the membership as of
+ * `base`.
+ */
 export class ArrayLog implements LogStore {
   entriesHeld: Entry[];
   base: number;
@@ -66,7 +69,7 @@ export class ArrayLog implements LogStore {
     return found;
   }
 
-  /** An entry whose index is there already truncates the log. */
+  /** Appends entries, first truncating the log from the first one's index. */
   write(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -91,13 +94,16 @@ export class ArrayLog implements LogStore {
     return last === undefined ? (this.start ?? configured) : decodeMembership(last.payload);
   }
 
-  /** Only the state that the last compaction has left can be sent. */
+  /** Returns the snapshot of the last compaction, the only one that can be sent. */
   snapshot(): SnapshotMark | null {
     if (this.base === 0 || this.start === null) return null;
     return { index: this.base, term: this.baseTerm, membership: this.start };
   }
 
-  /** The membership is `configured` where no entry says otherwise. */
+  /**
+   * Drops the entries up to `index`. The membership there is `configured` unless an entry says
+   * otherwise.
+   */
   compact(index: number, configured: Membership): void {
     const term = this.term(index);
     const gone = this.entriesHeld.splice(0, index - this.base);
@@ -121,7 +127,7 @@ function copyOf(log: ArrayLog): ArrayLog {
   return copy;
 }
 
-/** Each entry holds its index as payload, or nothing in an empty one. */
+/** Returns command entries with these terms from index `from`, each with its index as payload. */
 export function entriesOf(terms: readonly number[], from = 1): Entry[] {
   return terms.map((term, i) => ({
     term,
@@ -136,55 +142,52 @@ export interface NodeOptions {
   readonly hard?: HardState;
   readonly applied?: number;
   /**
-   * The store may show entries as soon as they are accepted, or only once they are durable. The
-   * core must not care.
+   * Whether the store exposes entries as soon as they are accepted, instead of once they are
+   * durable. Raft must work either way.
    */
   readonly showEarly?: boolean;
 }
 
 export class SimNode {
   readonly config: RaftConfig;
-  /** This survives a crash. */
+  /** The state that survives a crash. */
   readonly disk: { hard: HardState; log: ArrayLog };
-  /** A commit that was written without a sync may or may not survive a crash. */
+  /** The last hard state written. Without a sync it may or may not survive a crash. */
   hardWritten: HardState;
-  /** The replica has accepted these entries, which are on the disk or being written. */
+  /** The entries that the replica has accepted: on the disk, or being written. */
   accepted: ArrayLog;
-  /**
-   * Writes that were never synced are here and not on the disk, which happens only with
-   * `skipDurability`.
-   */
+  /** The log with all completed writes. It differs from the disk only with `skipDurability`. */
   #cached: ArrayLog;
   raft: Raft;
   alive = true;
-  /** These outputs are not on the disk yet, the oldest first. */
+  /** The outputs that are not on the disk yet, oldest first. */
   pending: Output[] = [];
-  /** All messages that have left wait here until `take`. */
+  /** The messages that were sent since the last `take`. */
   sent: Message[] = [];
   applied: Entry[] = [];
-  /** After a crash the books come back with this applied index. */
+  /** The applied index with which the state machine restarts after a crash. */
   booksIndex: number;
   reads: { context: number; index: number }[] = [];
   readsDropped: number[] = [];
   events: TraceEvent[] = [];
   /**
-   * A broken shell reports writes as durable without a sync, so that a crash loses vote, term and
-   * entries.
+   * Plants a bug: writes are reported as durable without a sync, so that a crash loses vote, term
+   * and entries.
    */
   skipDurability = false;
   onEvent: (event: TraceEvent) => void = () => {};
   onApply: (entry: Entry) => void = () => {};
   onOutput: (output: Output) => void = () => {};
-  /** This is called before the entries are written, while `accepted` ends with what they follow. */
+  /** Called before entries are written, while `accepted` still has their predecessors. */
   onWrite: (entries: readonly Entry[]) => void = () => {};
   onSynced: (output: Output) => void = () => {};
-  /** A snapshot stands for these entries, as if the replica had applied them. */
+  /** Returns the entries that a snapshot represents, as if the replica had applied them. */
   stateOf: (mark: SnapshotMark) => readonly Entry[] = (mark) =>
     entriesOf(new Array<number>(mark.index).fill(mark.term));
-  /** The disk has lost entries, so that the next start must recover. */
+  /** Whether the disk has lost entries, so that the next start must recover. */
   recovering = false;
   isInDoubt = false;
-  /** The log went up to here before the loss, if anything still tells. */
+  /** The log's end before it lost entries, or null if unknown. */
   held: LogPosition | null = null;
   showEarly: boolean;
 
@@ -212,7 +215,7 @@ export class SimNode {
     this.accepted = copyOf(this.disk.log);
     this.#cached = copyOf(this.disk.log);
     const store = this.showEarly ? this.accepted : this.#cached;
-    // Books hold only what was committed, though the mark that said so may not have been synced.
+    // The state machine holds only what was committed, though that commit index may not be synced.
     const { hard } = this.disk;
     const commit = Math.max(hard.commit, this.booksIndex);
     const lost = this.recovering ? { held: this.held, isInDoubt: this.isInDoubt } : null;
@@ -250,7 +253,7 @@ export class SimNode {
     }
   }
 
-  /** Ends the oldest `count` writes, and those behind them that need no sync. */
+  /** Completes the oldest `count` pending writes, and sends their messages. */
   sync(count = this.pending.length): void {
     for (let done = 0; done < count && this.pending.length > 0 && this.alive; done++) {
       const output = this.pending.shift() as Output;
@@ -279,7 +282,7 @@ export class SimNode {
     if (output.mustSync) this.disk.hard = this.hardWritten;
   }
 
-  /** The books hold the log up to `index` from now on. */
+  /** Compacts the log up to `index`, which the state machine holds from now on. */
   compact(index: number): void {
     for (const log of new Set([this.disk.log, this.accepted, this.#cached]))
       log.compact(index, this.config.membership);
@@ -293,7 +296,7 @@ export class SimNode {
     }
   }
 
-  /** Settles, and returns what has left since the last call. */
+  /** Settles, and returns the messages that were sent since the last call. */
   flush(): Message[] {
     this.settle();
     return this.take();
@@ -305,7 +308,10 @@ export class SimNode {
     return sent;
   }
 
-  /** The first `survivors` of the pending writes have reached the disk, though nobody was told. */
+  /**
+   * Crashes the replica. The first `survivors` pending writes reach the disk, but are not
+   * acknowledged.
+   */
   crash(survivors = 0): void {
     for (const output of this.pending.slice(0, survivors)) this.#write(output);
     this.alive = false;
@@ -318,8 +324,8 @@ export class SimNode {
   }
 
   /**
-   * A crashed replica loses all entries behind `index` that no books hold, but neither term nor
-   * vote. With `knows` something still tells how far the log went.
+   * Makes a crashed replica lose its entries after `index`, except for those in its state machine.
+   * Term and vote survive. With `knows` it still knows how far its log went.
    */
   rot(index: number, knows = false): void {
     const { log } = this.disk;

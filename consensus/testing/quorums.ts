@@ -1,4 +1,4 @@
-/** Quorums are found here the slow way, by trying every set of servers. */
+/** Whether the servers selected by `has` form a quorum. A naive reference for the real code. */
 import type { VoterSets } from '../quorum.ts';
 import type { ServerId } from '../types.ts';
 
@@ -6,7 +6,7 @@ export function agrees(sets: VoterSets, has: (id: ServerId) => boolean): boolean
   return sets.every((set) => set.length === 0 || 2 * set.filter(has).length > set.length);
 }
 
-/** Whether any quorum of the one and any of the other share a server. */
+/** Whether every quorum of `one` intersects every quorum of `other`, by brute force. */
 export function quorumsMeet(one: VoterSets, other: VoterSets): boolean {
   const ids = [...new Set([...one.flat(), ...other.flat()])];
   for (let mask = 0; mask < 2 ** ids.length; mask++) {

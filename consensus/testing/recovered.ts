@@ -2,12 +2,12 @@ import { isJoint, isMember } from '../membership.ts';
 import type { Cluster } from './cluster.ts';
 import { encode } from './node.ts';
 
-/** The recovery may cost so many terms. */
+/** The maximum number of terms that the group may need after all faults have ended. */
 const CALM_TERMS = 6;
 
 /**
- * After all is healed there must be one leader in few terms, no joint membership, whole members
- * with equal logs, and new entries applied everywhere.
+ * Checks liveness after all faults have ended: one leader within a few terms, no joint membership,
+ * no member still recovering, and a new entry applied everywhere.
  */
 export function checkRecovered(cluster: Cluster, highestTerm: number): void {
   const leader = cluster.leader();

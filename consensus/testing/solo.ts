@@ -1,4 +1,4 @@
-/** The tests talk to one replica, server 1, in the place of all others. */
+/** Helpers for tests that drive a single replica, server 1, and play all its peers. */
 import { invariant } from '../invariant.ts';
 import {
   type Entry,
@@ -13,9 +13,9 @@ import { encode, entriesOf, SimNode } from './node.ts';
 
 interface SoloOptions {
   readonly voters?: readonly ServerId[];
-  /** The log starts with entries of these terms. */
+  /** The terms of the log's initial entries. */
   readonly log?: readonly number[];
-  /** The term is that of the last entry if not said. */
+  /** The initial term, by default that of the last entry. */
   readonly term?: number;
   readonly vote?: ServerId;
   readonly commit?: number;
@@ -34,7 +34,7 @@ export function solo(options: SoloOptions = {}): SimNode {
   return new SimNode(config, { entries: entriesOf(log), hard, applied: options.applied ?? 0 });
 }
 
-/** The others grant their votes. The leader's first appends are still in `sent`. */
+/** Makes the replica leader by granting it all votes. Its first appends are still in `sent`. */
 export function lead(node: SimNode): SimNode {
   node.raft.campaign();
   node.settle();
@@ -49,7 +49,10 @@ export function lead(node: SimNode): SimNode {
   return node;
 }
 
-/** A leader whose first entry all peers have acknowledged has nothing left to send. */
+/**
+ * Returns a leader whose first entry all peers have acknowledged, and which has nothing left to
+ * send.
+ */
 export function settledLeader(options: SoloOptions = {}): SimNode {
   const node = lead(solo(options));
   const { lastIndex, term } = node.status();
@@ -61,7 +64,7 @@ export function settledLeader(options: SoloOptions = {}): SimNode {
 
 export const ROLES: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
 
-/** The replica is in term 2 over an empty log. */
+/** Returns a replica in this role, in term 2, that started with an empty log. */
 export function inRole(role: Role): SimNode {
   if (role === 'leader') return lead(solo({ term: 1 }));
   const node = solo({ term: role === 'candidate' ? 1 : 2 });

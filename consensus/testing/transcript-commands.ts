@@ -7,8 +7,8 @@
  *         term=N  commit=N         of all hard states; the term is by default the last of any log
  *         zones=N,N...             of servers 1, 2, ...; each has its own by default
  *         window=N  append-bytes=N  window-bytes=N  quota-bytes=N  apply-bytes=N
- *     quietly COMMAND              does it and tells nothing
- *     elect K                      campaigns and settles, told in one line
+ *     quietly COMMAND              runs it and prints nothing
+ *     elect K                      campaigns and settles, printed in one line
  *
  *     unasked K                    campaigns without asking for pre-votes, as another release might
  *     campaign K | propose K TEXT | read K CONTEXT | transfer K TO | change K VOTERS [LEARNERS]
@@ -29,8 +29,8 @@
  *     cut A B | cut-way FROM TO | isolate K | heal
  *     lose TYPE [TO...] [from=K]   messages of this type (to these servers) are lost until `heal`
  *     hold TYPE [TO...] [from=K]   ... are set aside until `release`
- *     crash K [N] | restart K      N: so many of its writes under way reached the disk
- *     rot K INDEX [known]          the disk of a crashed server has lost what lies behind INDEX, and its books; it may
+ *     crash K [N] | restart K      N: the number of its pending writes that reached the disk
+ *     rot K INDEX [known]          the disk of a crashed server loses the entries after INDEX, and its books; it may
  *                                  still know how far its log went
  *     impostor FROM TO TYPE TERM   sends a message by hand; FROM need not exist
  *
@@ -51,7 +51,7 @@ import {
 
 type Command = (run: Run, args: readonly string[]) => void;
 
-/** The first argument names the server. */
+/** Wraps a command whose first argument is a server's id. */
 const at =
   (act: (node: ReturnType<Run['cluster']['node']>, run: Run, rest: readonly string[]) => void) =>
   (run: Run, [id, ...rest]: readonly string[]): void =>
@@ -59,7 +59,7 @@ const at =
 
 const list = (text = '-'): ServerId[] => (text === '-' ? [] : text.split(',').map(Number));
 
-/** Without any argument all servers are meant. */
+/** Returns the servers in the arguments, or all if there are none. */
 const named = (run: Run, args: readonly string[]): ServerId[] =>
   args.length > 0 ? args.map(Number) : run.cluster.nodes.map(({ id }) => id);
 

@@ -1,10 +1,7 @@
-/**
- * These messages are made by hand, as a stranger, an older release or a broken peer might send
- * them.
- */
+/** Builds forged messages, as a non-member, an older release or a broken peer might send them. */
 import type { Message, ServerId } from '../types.ts';
 
-/** `last` is the end of the sender's log. */
+/** Returns a forged message of this type. `last` is the end of the sender's log. */
 export function forged(
   type: string,
   head: { readonly from: ServerId; readonly to: ServerId; readonly term: number },

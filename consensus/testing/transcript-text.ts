@@ -1,4 +1,4 @@
-/** Transcripts write messages, entries and events in this way. */
+/** Formats messages, entries and events for transcripts. */
 import { decodeMembership } from '../membership.ts';
 import type { PeerStatus } from '../raft.ts';
 import {

@@ -18,7 +18,10 @@ export function runTranscript(script: string): string {
 
 export class Run {
   cluster = new Cluster();
-  /** Heartbeats that say nothing new would drown the story, unless it is about them. */
+  /**
+   * Whether routine heartbeats are printed. They are hidden by default, because they would drown
+   * the rest.
+   */
   tellsBeats = false;
   #lines: string[] = [];
 

@@ -11,20 +11,20 @@ import { checkRecovered } from './recovered.ts';
 
 export interface WalkOptions {
   readonly seed: number;
-  /** The group starts with 3 or 5 voters, and two more servers wait to be added. */
+  /** The number of initial voters, 3 or 5. Two more servers wait to be added. */
   readonly size: number;
   readonly steps: number;
-  /** A broken shell reports writes as durable without a sync. */
+  /** Plants a bug: writes are reported as durable without a sync. */
   readonly skipDurability?: boolean;
 }
 
 const SPARES = 2;
-/** Voters stand 1-1-1 or 2-2-1 in the zones, and the spare servers behind them. */
+/** The zone of each server by group size: the voters 1-1-1 or 2-2-1, and then the spare servers. */
 const ZONES: Readonly<Record<number, readonly number[]>> = {
   3: [1, 2, 3, 1, 2],
   5: [1, 1, 2, 2, 3, 1, 2],
 };
-/** After the walk the group must recover within this time. */
+/** The number of rounds of CALM_TICKS within which the group must recover after the walk. */
 const CALM_ROUNDS = 4;
 const CALM_TICKS = 200;
 
@@ -35,15 +35,15 @@ export class Walk {
   readonly #configured: Membership;
   #proposals = 0;
   #contexts = 0;
-  /** Leaders have declared entries committed up to here. */
+  /** The highest index that was declared committed. */
   #commit = 0;
-  /** The last committed entry with a membership holds this one. */
+  /** The latest committed membership. */
   #membership: Membership;
-  /** This server was the last to be told to take over, in this term. */
+  /** The target of the latest leadership transfer, and the term in which it began. */
   #transferee = { id: 0, term: 0 };
-  /** These acts will follow at a later step. */
+  /** Actions that are scheduled for a later step. */
   #plans: { readonly step: number; readonly act: () => void }[] = [];
-  /** A read may be answered with no lower index than this, by server and context. */
+  /** The lowest index with which each read may be answered, by server and context. */
   readonly #readFloor = new Map<string, number>();
 
   constructor(options: WalkOptions) {
@@ -145,7 +145,7 @@ export class Walk {
     return (this.#chance(4) ? undefined : this.#leader()) ?? this.#node();
   }
 
-  /** Acts at some time within the next `steps`. */
+  /** Schedules an action at a random one of the next `steps` steps. */
   #plan(steps: number, act: () => void): void {
     this.#plans.push({ step: this.#counts.steps + 1 + this.#below(steps), act });
   }
@@ -194,14 +194,17 @@ export class Walk {
     cluster.deliver(message.type === 'snapshot' ? this.#fetched(message) : message);
   }
 
-  /** The receiver's shell fetches the state, which may have gone on since it was offered. */
+  /**
+   * Returns the snapshot message as the receiver steps it: the fetched state may be newer than the
+   * offer.
+   */
   #fetched(offer: Extract<Message, { type: 'snapshot' }>): Message {
     const mark = this.cluster.node(offer.from).accepted.snapshot();
     if (mark === null || mark.index <= offer.index || this.#chance(2)) return offer;
     return { ...offer, index: mark.index, logTerm: mark.term, membership: mark.membership };
   }
 
-  /** A server takes its output and ends some writes, and its books advance. */
+  /** Makes a server process its output and complete some writes. Sometimes it crashes instead. */
   #turn(node: SimNode): void {
     if (!node.alive || this.#chance(4)) return;
     node.pump();
@@ -230,7 +233,7 @@ export class Walk {
     }
   }
 
-  /** Mostly all clocks go on, sometimes only one. */
+  /** Advances all clocks, or sometimes only one. */
   #tick(): void {
     const ticks = 1 + this.#below(this.#chance(30) ? 80 : 4);
     const only = this.#chance(8) ? this.#node() : undefined;
@@ -367,7 +370,7 @@ export class Walk {
   }
 
   /**
-   * A disk loses entries, and the server starts knowing that, and with `knows` also how far its log
+   * Makes a server lose entries and restart in recovery. With `knows` it knows how far its log
    * went.
    */
   #lose(node: SimNode, knows: boolean): void {
@@ -384,13 +387,13 @@ export class Walk {
     this.#counts.losses++;
     node.rot(Math.max(0, node.disk.log.lastIndex() - this.#below(8)), knows);
     this.cluster.restart(node.id);
-    // The others need the vote of this server before the leader has made it whole.
+    // The others need this server's vote before it has recovered.
     if (this.#chance(2)) this.#usurp(this.#leader());
   }
 
   /**
-   * A bare majority commits without the rest. Then its disks rot, and their leader is cut off. The
-   * rest must not get the votes of servers that have lost what it never had.
+   * Lets a bare majority commit, then corrupts its followers' disks and partitions its leader. The
+   * rest must not get the votes of servers that have lost entries which the rest never had.
    */
   #strand(leader: SimNode | undefined): void {
     if (leader?.alive !== true) return;
@@ -411,7 +414,7 @@ export class Walk {
     });
   }
 
-  /** Shells may report these things, true or not. */
+  /** Reports an unreachable peer, the end of a snapshot or a dead leader, whether true or not. */
   #report(node: SimNode): void {
     if (!node.alive) return;
     const peer = this.#node().id;
@@ -422,8 +425,8 @@ export class Walk {
   }
 
   /**
-   * One or two servers are told to take over at once, whoever leads, for an election at any time
-   * must do no harm. Often the leader dies of it.
+   * Sends TimeoutNow to one or two servers, whoever leads, because an election at any time must be
+   * safe. Often the leader also crashes.
    */
   #coup(): void {
     const { cluster } = this;
@@ -448,8 +451,8 @@ export class Walk {
   }
 
   /**
-   * A leader is cut off with less than a majority and goes on, while the others elect another. So
-   * logs part, reads could be stale, and changes of members meet those of another leader.
+   * Partitions a leader with a minority, while the others elect another. Logs then diverge, reads
+   * could be stale, and membership changes of two leaders compete.
    */
   #usurp(leader: SimNode | undefined): void {
     if (leader?.alive !== true || leader.raft.role !== 'leader') return;
@@ -497,7 +500,7 @@ export class Walk {
   }
 }
 
-/** A snapshot is being written. */
+/** Whether a snapshot is being written. */
 function installing(node: SimNode): boolean {
   return node.pending.some(({ snapshot }) => snapshot !== null);
 }
