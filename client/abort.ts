@@ -1,12 +1,11 @@
 const stopsOf = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Calls `stop` when the signal is aborted, or soon if it was already. Gives the function that
- * forgets it.
+ * Calls `stop` when the signal is aborted, or in a microtask if it already is. Returns a function
+ * that unregisters `stop`.
  *
- * All calls with one signal share one listener. Node goes through all listeners of a signal to add
- * or to remove one, which takes longer than the requests if thousands are in flight, and warns of
- * more than ten.
+ * All callbacks of a signal share one listener. Node scans all listeners to add or remove one,
+ * which takes longer than the requests if thousands are in flight, and warns of more than 10.
  */
 export function onAbort(signal: AbortSignal, stop: () => void): () => void {
   if (signal.aborted) {

@@ -1,3 +1,4 @@
+/** A set of permissions that `grant` assigns to a caller. */
 export type Role =
   | 'reader'
   | 'writer'
@@ -8,44 +9,58 @@ export type Role =
   | 'compliance'
   | 'overdrawer';
 
-/** Codes of accounts, from 1 to 65535. The range includes both of its ends. */
+/** A range of account codes, within 1 to 65535. Both ends are included. */
 export interface CodeRange {
   readonly first: number;
   readonly last: number;
 }
 
 export interface NewGrant {
-  /** As `whoami` gives it, such as `cert:cards`, `uri:spiffe://…`, `token:ann` or `local`. */
+  /**
+   * The caller's name as `whoami` returns it: `cert:cards`, `uri:spiffe://…`, `token:ann` or
+   * `local`, for example.
+   */
   readonly name: string;
   readonly role: Role;
   /** Limits `reader`, `writer`, `lender`, `compliance` or `overdrawer` to these ledgers, at least one. @default all */
   readonly ledgers?: readonly number[] | undefined;
-  /** Limits a reader, writer or overdrawer to accounts in these ranges, at least one. @default all */
+  /**
+   * Limits `reader`, `writer` or `overdrawer` to accounts whose code is in these ranges, at least
+   * one. @default all
+   */
   readonly codes?: readonly CodeRange[] | undefined;
-  /** The transfers a second that each server accepts from this name. @default no limit */
+  /**
+   * Rate limit: transfers per second that each server accepts from this caller. @default no limit
+   */
   readonly transfersPerSecond?: number | undefined;
-  /** The connections that each server accepts from this name. @default no limit */
+  /**
+   * The maximum number of connections that each server accepts from this caller. @default no limit
+   */
   readonly connections?: number | undefined;
 }
 
+/** A role that a caller has, in one ledger or in all. */
 export interface Grant {
   readonly name: string;
-  /** A role of a newer release is `unspecified`. */
+  /** The granted role, or `unspecified` for one that only a newer release knows. */
   readonly role: Role | 'unspecified';
-  /** This is 0 for all ledgers. */
+  /** The ledger that the grant applies to, or 0 for all ledgers. */
   readonly ledger: number;
-  /** The list is empty for all codes. */
+  /** The account codes that the grant applies to. Empty for all codes. */
   readonly codes: readonly CodeRange[];
-  /** This is 0 without a limit. */
+  /** The caller's rate limit at each server, or 0 for no limit. */
   readonly transfersPerSecond: number;
-  /** This is 0 without a limit. */
+  /** The caller's connection limit at each server, or 0 for no limit. */
   readonly connections: number;
 }
 
 export interface Identity {
-  /** The name is empty for plaintext from another machine. */
+  /** The caller's authenticated name. Empty for a plaintext connection from another machine. */
   readonly name: string;
-  /** Until rights are in force, whoever is let in may do everything. */
+  /**
+   * Whether grants are enforced (see `enableRights`). Until then, any caller that can connect may
+   * do everything.
+   */
   readonly inForce: boolean;
   readonly grants: readonly Grant[];
 }
@@ -54,42 +69,48 @@ export interface Grants {
   readonly inForce: boolean;
   readonly fourEyes: boolean;
   /**
-   * Whether four eyes also cover every grant and revoke, and changes of the layout. This begins
-   * with cluster version 19.
+   * Whether a second person's approval (four eyes) is also needed for every grant and revoke, and
+   * for changes of the cluster's layout. Available from cluster version 19.
    */
   readonly fourEyesStrict?: boolean;
-  /** Grants ascend by name, role and ledger. */
+  /** All grants, sorted by name, role and ledger. */
   readonly grants: readonly Grant[];
-  /** The configuration of the answering server names these. */
+  /** The administrators that are named in the answering server's configuration. */
   readonly configuredAdministrators: readonly string[];
   readonly waiting: readonly WaitingRequest[];
 }
 
+/** The result of `approve`. */
 export interface Approved {
   /** A description of what was done. */
   readonly text: string;
-  /** The cluster goes on working on this after the answer. `topology` shows how far it is. */
+  /**
+   * A change of the cluster that continues in the background after the approval. `topology` shows
+   * its progress.
+   */
   readonly change?: ApprovedChange | undefined;
 }
 
-/** At most one of the fields is neither 0 nor empty. */
+/**
+ * The change of the cluster that an approval has started. At most one field is neither 0 nor empty.
+ */
 export interface ApprovedChange {
   readonly addedServerId: number;
   readonly removedServerIds: readonly number[];
-  /** These units are to live on these servers. Some may be there already. */
+  /** The servers that each unit's replicas are moving to. Some may be there already. */
   readonly moves: readonly { readonly unitId: number; readonly toServerIds: readonly number[] }[];
-  /** These servers are to hold every unit. */
+  /** The servers that are to be full replicas, holding every unit. */
   readonly keepers: readonly number[];
-  /** Commits are to outlive the loss of a `zone`, or of a `city`. */
+  /** The failure that commits are to survive from now on: `zone` or `city`. */
   readonly survives: string;
 }
 
-/** A change that waits for a second person. */
+/** A change that is waiting for a second person's approval. */
 export interface WaitingRequest {
   readonly number: number;
   /** A description of the requested change. */
   readonly text: string;
   readonly askedBy: string;
-  /** The request ends at this time, in nanoseconds since 1970. */
+  /** When the request expires unless it is approved, in nanoseconds since 1970. */
   readonly expiresTimestamp: bigint;
 }

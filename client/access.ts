@@ -26,6 +26,7 @@ const ROLES = [
   'overdrawer',
 ] as const;
 
+/** The descriptor of a method of the Access service that changes rights. */
 export interface RightsChange<Output extends DescMessage>
   extends Pick<DescMethod, 'name' | 'input'> {
   readonly output: Output;
@@ -34,8 +35,8 @@ export interface RightsChange<Output extends DescMessage>
 export type Outcome<Output extends DescMessage> = Plain<MessageShape<Output>>;
 
 /**
- * Refuses unknown names and empty lists. A limit that is left out means all, so that `ledger` in
- * place of `ledgers` would give away every ledger.
+ * Encodes a request that changes rights. Refuses unknown fields and empty lists, because an omitted
+ * restriction means "all": `ledger` in place of `ledgers` would grant every ledger.
  */
 export function encodeRightsChange(schema: DescMessage, change: object): Buffer {
   for (const [name, value] of Object.entries(checkedObject('change', change))) {

@@ -6,11 +6,11 @@ import { AccountFlag, type Balances, type Ledger } from './types.ts';
 const SCALE_MAX = 18;
 
 /**
- * Reads an amount such as '12.50' in the smallest unit of its ledger: 1250n at scale 2. A ledger's
+ * Parses a decimal amount into the ledger's minor units: '12.50' is 1250n at scale 2. A ledger's
  * `scale` is its number of decimal places, 0 to 18.
  *
- * Nothing is rounded: more decimals than the ledger has are refused, and so is anything but digits,
- * a point and a minus in front.
+ * Nothing is rounded. Throws `invalid_argument` for more decimals than the ledger has, and for
+ * anything except digits, a point and a leading minus.
  */
 export function parseAmount(text: string, scale: number): bigint {
   checkScale(scale);
@@ -27,7 +27,9 @@ export function parseAmount(text: string, scale: number): bigint {
   return BigInt(whole + decimals.padEnd(scale, '0'));
 }
 
-/** Writes an amount, or a balance, with all decimals of its ledger: -1250n at scale 2 as '-12.50'. */
+/**
+ * Formats an amount or a balance with all decimals of its ledger: -1250n at scale 2 is '-12.50'.
+ */
 export function formatAmount(amount: bigint, scale: number): string {
   checkScale(scale);
   if (typeof amount !== 'bigint') {
@@ -45,17 +47,17 @@ function checkScale(scale: number): void {
 }
 
 /**
- * Gives the word that follows a ledger's amounts: its `currencyCode`, the currency that its name implies,
- * such as CNY for minibank-CNY, or else its name.
+ * Returns the currency label to print after a ledger's amounts: its `currencyCode`, else the
+ * currency that its name implies (CNY for minibank-CNY), else its name.
  */
 export function currencyOf(ledger: Ledger): string {
   return wordOf(ledger);
 }
 
 /**
- * Gives the available balance: what an ordinary debit can take from an account that must not be
- * overdrawn. Holds and blocked amounts are not available, and nothing is if the `flags` say that the
- * account is closed or blocked for debits. It is never below 0.
+ * Returns the available balance: what an ordinary debit can take from an account that must not be
+ * overdrawn. Holds and blocked amounts are subtracted. It is 0 if the `flags` say that the account
+ * is closed or blocked for debits, and never negative.
  */
 export function availableOf(account: Balances & { readonly flags?: number }): bigint {
   const { creditsPosted, debitsPosted, debitsPending, flags = 0 } = account;

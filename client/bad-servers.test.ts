@@ -27,10 +27,12 @@ const TRANSFER: NewTransfer = {
 };
 const SERVER = { id: 4, zone: 'hz1', address: 'a:1', peerAddress: 'a:2' };
 
-/** The window is long enough for each call to get its turn: a client starts with eight at a time. */
+/**
+ * The window is long enough for each call to get a slot: a client's concurrency limit starts at 8.
+ */
 const SHORT = { retryWindowMs: 1_000, stallTimeoutMs: 150, silenceTimeoutMs: 150 };
 
-/** These are all calls of the client. */
+/** All calls of the client. */
 const READS: Readonly<Record<string, (client: EvenkeelClient) => Promise<unknown>>> = {
   lookupAccounts: (client) => client.lookupAccounts([1n]),
   lookupTransfers: (client) => client.lookupTransfers([1n]),
@@ -175,7 +177,7 @@ async function codesOf(client: EvenkeelClient, calls: typeof READS) {
   return Object.fromEntries(names.map((name, i) => [name, codes[i]!]));
 }
 
-describe('every call says in its promise alone what came of it, when it meets', () => {
+describe('every call reports its outcome only through its promise, when it meets', () => {
   let strays: () => Promise<string[]>;
   beforeAll(() => {
     strays = collectStrays();
@@ -239,7 +241,7 @@ describe('a server whose machine swallows connections', () => {
 });
 
 describe('nothing is thrown outside a promise', () => {
-  it('when the client is closed, at whatever moment, and nobody looks at what was under way', async () => {
+  it('when the client is closed, at any moment, and nobody awaits the calls in flight', async () => {
     const server = await serve();
     const addresses = [server.address, '127.0.0.1:1', await rawServer(onTestFinished)];
     const strays = collectStrays();
@@ -258,7 +260,7 @@ describe('nothing is thrown outside a promise', () => {
     expect(await strays()).toEqual([]);
   });
 
-  it('when a connection would stand only after its time-out', async () => {
+  it('when a connection opens only after its timeout', async () => {
     const { address } = await serve();
     const strays = collectStrays();
     const options = { silenceTimeoutMs: 2, retryWindowMs: 100 };

@@ -1,10 +1,11 @@
-// The published types must not lead to those of Node, which a program may lack.
+// The public types of `client.bank`. They must not depend on `@types/node`, which a user's program
+// may not have.
 import type { MessageShape } from '@bufbuild/protobuf';
 import type { Bank, BankStatus, CorrectionKind, ReportKind } from '../proto/evenkeel/v1/bank_pb.ts';
 import type { Note } from './note.ts';
 import type { CallOptions } from './options.ts';
 
-/** The calls of the service Bank by their names, such as `draw` and `getLoan`. */
+/** The methods of the Bank service, such as `draw` and `getLoan`. */
 export type BankCalls = {
   readonly [Name in keyof Methods]: (
     request: BankRequest<Name>,
@@ -13,26 +14,30 @@ export type BankCalls = {
 };
 
 /**
- * A call's request has the fields of bank.proto in camel case. Ids and amounts are bigints or strings
- * of digits, and a `kind` is a word such as `draw` or `balance_sheet`.
+ * The request of a Bank method: the fields of bank.proto in camel case. Ids and amounts are bigints
+ * or decimal strings, and a `kind` is a name such as `draw` or `balance_sheet`.
  */
 export type BankRequest<Name extends keyof Methods> = Given<MessageShape<Methods[Name]['input']>>;
 
 /**
- * A call's response has the fields of bank.proto in camel case. Ids and amounts are strings of digits.
- * `status` is `ok`, `created`, `exists`, or a refusal such as `over_limit`. One of a later release is `refused`.
+ * The response of a Bank method: the fields of bank.proto in camel case. Ids and amounts are
+ * decimal strings. `status` is `ok`, `created`, `exists`, or a refusal such as `over_limit`. A
+ * status that only a later release knows is reported as `refused`.
  */
 export type BankResponse<Name extends keyof Methods> = Told<
   MessageShape<Methods[Name]['output']>
 > & {
-  /** False for a refusal. `message` then says what to do, and the other fields are empty. */
+  /**
+   * False if the bank refused the request. `message` then says what to do, and the other fields are
+   * empty.
+   */
   readonly ok: boolean;
 };
 
 type Methods = typeof Bank.method;
 type Word<Enum> = Exclude<Lowercase<keyof Enum & string>, 'unspecified'>;
 type OfCodec = '$typeName' | '$unknown';
-/** A request that has one of these fields is refused without it. */
+/** The field names that are mandatory in a request message that has them. */
 type Needed<Message> =
   Message extends MessageShape<Methods['setOverdraft']['input']>
     ? 'ledger' | 'customer' | 'limit'
@@ -56,7 +61,10 @@ type GivenValue<Value> = [Value] extends [number]
         ? Given<Value>
         : Value;
 
-/** The generated types tell enums apart by their numbers alone. */
+/**
+ * The input type of a numeric field: `number`, or an enum's lower-case names. The generated enum
+ * types differ only in their numbers, so the enum is identified by those.
+ */
 type GivenNumber<Value> = number extends Value
   ? number
   : Word<ReportKind extends Value ? typeof ReportKind : typeof CorrectionKind>;

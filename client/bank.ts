@@ -18,11 +18,15 @@ import { type Note, noteProblem } from './note.ts';
 import { type CallOptions, checkedObject } from './options.ts';
 
 const READ = /^(Get|List|Preview|Resolve)/;
-/** These calls take time in proportion to the institution's size, and a retry may begin anew. */
+/**
+ * Bank methods whose duration grows with the number of loans and deposits. They get a long timeout,
+ * because a retry may start from scratch.
+ */
 const LONG =
   /^(CloseDay|CloseYear|GetLoanBook|GetReport|ImportDeposits|ImportLoans|OpenInstitution|WorkDays)$/;
 const LONG_MS_MAX = 3_600_000;
 
+/** Builds `client.bank`, with one function for each method of the Bank service. */
 export function bankCalls(calls: Calls): BankCalls {
   const callOf =
     ({ name, input, output }: DescMethod) =>
@@ -38,12 +42,18 @@ export function bankCalls(calls: Calls): BankCalls {
   return Object.fromEntries(Bank.methods.map((one) => [one.localName, callOf(one)])) as never;
 }
 
-/** The server refuses an import whose loans differ in this. The request is not checked yet. */
+/**
+ * Whether a request, not yet validated, is a dry run. For an import the first loan decides, because
+ * the server refuses one whose loans disagree on `dryRun`.
+ */
 function isDryRun(request?: { dryRun?: unknown; loans?: { dryRun?: unknown }[] }): boolean {
   return (request?.loans?.[0] ?? request)?.dryRun === true;
 }
 
-/** Refuses a field that the message lacks: left out, a misspelt `dryRun` would book. */
+/**
+ * Validates and converts the caller's fields for a protobuf message. Unknown fields are refused,
+ * because ignoring a misspelt `dryRun` would book for real.
+ */
 function fieldsOf(schema: DescMessage, given: unknown, path = ''): Record<string, unknown> {
   const entries = Object.entries(checkedObject(path || 'request', given as object));
   const fields = entries.map(([name, value]) => {
@@ -73,7 +83,10 @@ function fieldOf(field: DescField, value: unknown, name: string): unknown {
   return checked(field, isDigits ? `${value}` : value, name);
 }
 
-/** Gives each status as a word, and leaves out the properties that the codec adds. */
+/**
+ * Converts a decoded response for the caller: each status becomes its name and an `ok` flag, and
+ * the codec's `$` properties are removed.
+ */
 function told(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(told);
   if (typeof value !== 'object' || value === null) return value;

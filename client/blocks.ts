@@ -13,18 +13,19 @@ const FLAGS = new Map<NewBlock['sides'], number>([
   ['both', blockingDebit | blockingCredit],
 ]);
 
+/** The parameters of a block, which freezes an account's debits, credits or both. */
 export interface NewBlock {
-  /** Choose the id with `id()`, and keep it for every retry and to lift the block. */
+  /** The block's id. Create it with `id()`, and keep it for every retry and to lift the block. */
   readonly id: bigint;
   readonly accountId: bigint;
   /** The ledger of the account. */
   readonly ledger: number;
   readonly sides: 'debits' | 'credits' | 'both';
-  /** Up to 140 characters. It becomes the text of the block's note. */
+  /** Why the account is blocked, in up to 140 characters. It is stored as `note.text`. */
   readonly reason: string;
-  /** A case number, for example, by which `queryTransfers` finds the block. */
+  /** A reference by which `queryTransfers` finds the block, such as a case number. */
   readonly reference?: string | undefined;
-  /** The block ends after so many seconds. Without this, or with 0, it stands until it is lifted. */
+  /** Seconds until the block expires. If omitted or 0, it stays in force until it is lifted. */
   readonly timeout?: number | undefined;
 }
 
@@ -33,8 +34,9 @@ export interface NewAmountBlock extends Omit<NewBlock, 'sides'> {
 }
 
 /**
- * Gives the spread account that the blocks of a ledger stand against. Create it before the first
- * block. The role `compliance` may create this account and no other.
+ * Returns the definition of a ledger's contra account for blocks (account freezes), which has a
+ * part in every unit. Create it before the first block. The role `compliance` may create this
+ * account and no other.
  */
 export function blockAccount(ledger: number): NewAccount {
   if (!Number.isInteger(ledger) || ledger < 1 || ledger > 0xffff_ffff) {
@@ -45,7 +47,7 @@ export function blockAccount(ledger: number): NewAccount {
 }
 
 /**
- * Makes the transfer that blocks an account. It needs the role `compliance`.
+ * Builds the transfer that blocks (freezes) an account. It needs the role `compliance`.
  *
  * @example
  * ```ts
@@ -65,8 +67,9 @@ export function block(of: NewBlock): NewTransfer {
 }
 
 /**
- * Makes the transfer that blocks an amount, which may be more than the account has. Ordinary debits
- * can then use only what exceeds it. It needs the role `compliance`, and `liftOf` lifts it.
+ * Builds the transfer that blocks (freezes) an amount, which may be more than the account has.
+ * Ordinary debits can then use only what exceeds it. It needs the role `compliance`, and `liftOf`
+ * lifts it.
  */
 export function blockAmount(of: NewAmountBlock): NewTransfer {
   return blockOf(of, blockingAmount, of.amount);
@@ -82,7 +85,10 @@ function blockOf(of: Omit<NewBlock, 'sides'>, flags: number, amount: bigint): Ne
   return pending({ id, ...accounts, amount, ledger, code: BLOCK_CODE, flags, note }, timeout);
 }
 
-/** Makes the void that lifts a block. `of` comes from `block`, or from a read. */
+/**
+ * Builds the void that lifts an account block (freeze). `of` is the blocking transfer, from
+ * `block`, `blockAmount` or a read.
+ */
 export function liftOf(
   of: PendingTransfer & Pick<NewTransfer, 'flags'>,
   options: { readonly id: bigint; readonly note?: Note | undefined },

@@ -6,12 +6,20 @@ import type { Servers } from './servers.ts';
 import { traceOf } from './trace.ts';
 import { type UnaryCall, type UnaryOptions, unary } from './unary.ts';
 
-/** Gives the response to a request for a method such as `Ledger/LookupAccounts`. */
+/**
+ * Runs an encoded request in-process and returns the encoded response. `method` is a name such as
+ * `Ledger/LookupAccounts`.
+ */
 export type Relay = (method: string, request: Buffer) => Promise<Buffer>;
-/** `RelayedClient` gives its relay as an option with this key, which is no part of the public API. */
+/**
+ * The private option key under which `RelayedClient` passes the function that replaces the network.
+ */
 export const RELAY = Symbol('relay');
 
-/** A server that answers pings gets this long for these calls, since another would begin anew. */
+/**
+ * Slow methods. A live server gets SLOW_WORK_MS extra for them, because after a failover another
+ * server would start from scratch.
+ */
 const SLOW = ['Cluster/Archive', 'Access/Approve', 'Ledger/EraseNotes'];
 const SLOW_WORK_MS = 300_000;
 
@@ -21,13 +29,13 @@ interface CallsOptions {
   readonly retryWindowMs: number;
   readonly stallTimeoutMs: number;
   readonly traceparent?: (() => string | undefined) | undefined;
-  /** Once this is aborted, new calls reject with its reason. */
+  /** Aborted when the client closes. New calls then reject with its reason. */
   readonly closing: AbortSignal;
 }
 
 interface CallUnderWay {
   promise?: Promise<unknown>;
-  /** Ends this call alone. */
+  /** Aborts only this call. */
   readonly ending: AbortController;
 }
 
@@ -37,8 +45,9 @@ interface Ask<T> extends Omit<UnaryCall<T>, 'path' | 'message' | 'onSent'> {
 }
 
 /**
- * Makes a client's calls that have one answer, and keeps those under way so that it can wait for
- * them or end them. Single transfers are not among them: the submitter holds those.
+ * Makes a client's unary calls, and tracks those in flight so that closing the client can await or
+ * abort them. Reads and writes each have a concurrency limiter. Single transfers are streamed by
+ * `TransferSubmitter` instead.
  */
 export class Calls {
   readonly #options: CallsOptions;
@@ -58,7 +67,7 @@ export class Calls {
     return [...this.#underWay].map(({ promise }) => promise!);
   }
 
-  /** Rejects all calls under way with the reason of `closing`. */
+  /** Rejects all calls in flight with the reason of the `closing` signal. */
   close(): void {
     for (const { promise, ending } of this.#underWay) {
       ignoreIfUnseen(promise!);
@@ -66,6 +75,7 @@ export class Calls {
     }
   }
 
+  /** Sends one request, with retries and failover, and returns its decoded response. */
   ask<T>({ method, encode, ...call }: Ask<T>, options: CallOptions): Promise<T> {
     const underWay: CallUnderWay = { ending: new AbortController() };
     const { ending } = underWay;

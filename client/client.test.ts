@@ -136,7 +136,7 @@ describe('requests with one response', () => {
     );
   });
 
-  it('are tried again while the server says that it cannot', async () => {
+  it('are retried while the server reports that it is unavailable', async () => {
     const server = await serve();
     let times = 0;
     server.unary.LookupTransfers = () => {
@@ -357,7 +357,7 @@ describe('single transfers', () => {
     expect(await bad).toBe('invalid_argument');
   });
 
-  it('move on without a second try when a server leaves as planned', async () => {
+  it('move on without a resend when a server shuts down gracefully', async () => {
     const books = new FakeBooks();
     const [leaving, other] = [await serve(books), await serve(books)];
     const client = connect([leaving, other]);
@@ -403,7 +403,7 @@ async function deadServer(): Promise<{ address: string }> {
 it.each([
   [true, 1],
   [false, 10],
-])('sends ten transfers of one turn with bundles %s in %i messages', async (bundles, messages) => {
+])('sends ten transfers of one event-loop iteration with bundles %s in %i messages', async (bundles, messages) => {
   const server = await serve();
   server.offersBundles = true;
   const client = connect([server], { bundles });

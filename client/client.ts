@@ -147,12 +147,12 @@ import { EventStream } from './watch.ts';
  */
 export class EvenkeelClient {
   /**
-   * Makes the calls of the service Bank. A refusal by the bank is an answer whose `ok` is false. Each
-   * call is retried as it is, so an order is booked once under its id.
+   * The Bank service: loans, deposits and business days. A refusal by the bank is a response whose
+   * `ok` is false. Retries are idempotent: a loan order is booked once under its id.
    *
-   * Eight calls take time in proportion to the institution's size: `openInstitution`, `importLoans`,
-   * `importDeposits`, `closeDay`, `workDays`, `closeYear`, `getReport` and `getLoanBook`. Without `timeoutMs`, a server
-   * that answers pings may work on one for an hour, also beyond the retry window.
+   * Eight calls take time in proportion to the bank's size: `openInstitution`, `importLoans`,
+   * `importDeposits`, `closeDay`, `workDays`, `closeYear`, `getReport` and `getLoanBook`. Without
+   * `timeoutMs`, a server that answers pings may work on one for an hour, even beyond the retry window.
    *
    * @example
    * ```ts
@@ -167,7 +167,9 @@ export class EvenkeelClient {
   readonly #submitter: Submitter;
   readonly #calls: Calls;
   readonly #closing = new AbortController();
-  /** Slots never change their unit, so `partyIn` asks for them once. */
+  /**
+   * The hash slots of each unit, cached by `partyIn` because they never change. Null until fetched.
+   */
   #unitSlots: readonly UnitSlots[] | null = null;
 
   /** Throws `invalid_argument` for an address or an option that is not valid. */
@@ -203,7 +205,7 @@ export class EvenkeelClient {
     }
   }
 
-  /** Creates 1 to 8,190 accounts. Gives one result for each, in order. */
+  /** Creates 1 to 8,190 accounts. Returns one result for each, in order. */
   createAccounts(
     accounts: readonly NewAccount[],
     options: CallOptions = {},
@@ -213,8 +215,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Books 1 to 8,190 transfers in one request, which may include chains. Gives one result for each,
-   * in order. Transfers that share an account get the results of that order.
+   * Books 1 to 8,190 transfers in one request, which may include chains of linked transfers. Returns
+   * one result for each, in order. Transfers that share an account take effect in request order.
    *
    * @example
    * ```ts
@@ -231,9 +233,9 @@ export class EvenkeelClient {
   }
 
   /**
-   * Books one transfer: plain, pending, post or void. Call this as often as you like without
-   * waiting: transfers share a stream, and each is answered as soon as it is done. Transfers
-   * in flight together have no order among each other.
+   * Books one transfer: single-phase, pending, post or void. Call this as often as you like without
+   * waiting: transfers share a stream, and each is answered as soon as it is done. Concurrent
+   * transfers may be booked in any order.
    *
    * @example
    * ```ts
@@ -252,7 +254,7 @@ export class EvenkeelClient {
     options: { readonly balances?: boolean } & CallOptions = {},
   ): Promise<TransferResult> {
     if (!this.#closing.signal.aborted) {
-      // Options that are null must reach the submitter, which rejects where this line would throw.
+      // `?.` lets null options reach the submitter, which rejects the promise instead of throwing.
       return this.#submitter.submit(transfer, options?.balances === true, options);
     }
     const promise = Promise.reject<TransferResult>(this.#closing.signal.reason);
@@ -261,8 +263,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Gives the accounts with these ids as of now, in the order of the ids. Accounts that don't exist
-   * are left out.
+   * Returns the current state of the accounts with these ids, in the order of the ids. Accounts
+   * that don't exist are left out.
    */
   lookupAccounts(ids: readonly bigint[], options: ReadOptions = {}): Promise<Account[]> {
     const encode = () => encodeIds(ids, isConsistent(options));
@@ -270,8 +272,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Gives the transfers with these ids as of now, in the order of the ids. Transfers that don't
-   * exist are left out. With `notes` they have their notes, and at most 2,000 ids may be given.
+   * Returns the current state of the transfers with these ids, in the order of the ids. Transfers
+   * that don't exist are left out. `notes` adds their notes, and limits the call to 2,000 ids.
    */
   lookupTransfers(
     ids: readonly bigint[],
@@ -282,9 +284,9 @@ export class EvenkeelClient {
   }
 
   /**
-   * Erases the notes of 1 to 256 transfers for good, except for their value days. Gives one result
-   * for each id, in order. It needs the role `compliance`. If a second person must approve, it
-   * rejects with `failed_precondition`, and the text names the request.
+   * Permanently erases the notes (remittance data) of 1 to 256 transfers, except for their value
+   * days. Returns one result for each id, in order. It needs the role `compliance`. If a second
+   * person must approve, it rejects with `failed_precondition`, and the message names the request.
    */
   eraseNotes(ids: readonly bigint[], options: CallOptions = {}): Promise<EraseNoteResult[]> {
     const decode = (response: Buffer) =>
@@ -292,7 +294,7 @@ export class EvenkeelClient {
     return this.#write('Ledger/EraseNotes', () => encodeIds(ids), decode, options);
   }
 
-  /** Gives an account and a page of its transfers in order of booking, as of now. */
+  /** Returns an account's current state and one page of its transfers, in order of booking. */
   accountTransfers(
     accountId: bigint,
     query: AccountTransfersQuery & PageOptions = {},
@@ -308,16 +310,17 @@ export class EvenkeelClient {
   }
 
   /**
-   * Gives the first page of `accountTransfers` for each of up to 256 accounts, in their order, at a
-   * fraction of the cost of single calls. Accounts that don't exist are left out, and spread ones
-   * are refused. All pages together have at most 8,190 rows, and a short one need not be the last.
+   * Returns the first page of `accountTransfers` for each of up to 256 accounts, in their order, at
+   * a fraction of the cost of single calls. Accounts that don't exist are left out, and spread
+   * (sharded) accounts are refused. All pages together have at most 8,190 rows, so a short page
+   * need not be the last.
    */
   statementPages(
     accountIds: readonly bigint[],
     query: AccountTransfersQuery & { readonly limit?: number } = {},
     options: ReadOptions = {},
   ): Promise<AccountTransfers[]> {
-    // Messages that follow each other are read as one, and the ids are field 1.
+    // Concatenated protobuf messages are parsed as one, and the ids are field 1.
     const encode = () =>
       Buffer.concat([
         encodeIds(accountIds),
@@ -349,8 +352,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Gives an account's balances after everything that was booked up to and including `at`, or as of
-   * now without it.
+   * Returns an account's balances after everything that was booked up to and including `at`, in
+   * nanoseconds since 1970. Without `at`, returns the current balances.
    */
   accountBalance(accountId: bigint, at = 0n, options: CallOptions = {}): Promise<AccountBalance> {
     const encode = () =>
@@ -358,7 +361,7 @@ export class EvenkeelClient {
     return this.#read('Ledger/GetAccountBalance', encode, decodeAccountBalance, options);
   }
 
-  /** Yields all accounts that meet the query, or the first `limit`, in order of creation. */
+  /** Yields all accounts that match the query, or the first `limit`, in order of creation. */
   queryAccounts(
     query: AccountQuery & { readonly limit?: number } = {},
     options: CallOptions = {},
@@ -366,13 +369,13 @@ export class EvenkeelClient {
     return allRows(query, (part) => this.accountPage({ ...query, ...part }, options));
   }
 
-  /** Gives a page of the accounts that meet the query, in order of creation. */
+  /** Returns one page of the accounts that match the query, in order of creation. */
   accountPage(
     query: AccountQuery & PageOptions = {},
     options: CallOptions = {},
   ): Promise<Page<Account>> {
     const encode = () => {
-      // On the wire 0 stands for all units.
+      // On the wire, 0 would mean all units.
       if (checkedObject('query', query).unit === 0) {
         throw new ClientError('invalid_argument', 'unit: 0, units are numbered from 1');
       }
@@ -381,7 +384,7 @@ export class EvenkeelClient {
     return this.#read('Ledger/QueryAccounts', encode, decodeAccountPage, options);
   }
 
-  /** Yields all transfers that meet the query, or the first `limit`, in order of booking. */
+  /** Yields all transfers that match the query, or the first `limit`, in order of booking. */
   queryTransfers(
     query: TransferQuery & { readonly limit?: number } = {},
     options: CallOptions = {},
@@ -389,7 +392,7 @@ export class EvenkeelClient {
     return allRows(query, (part) => this.transferPage({ ...query, ...part }, options));
   }
 
-  /** Gives a page of the transfers that meet the query, in order of booking. */
+  /** Returns one page of the transfers that match the query, in order of booking. */
   transferPage(
     query: TransferQuery & PageOptions = {},
     options: CallOptions = {},
@@ -472,7 +475,7 @@ export class EvenkeelClient {
     );
   }
 
-  /** Gives all ledgers as of now, in the order of their numbers. */
+  /** Returns all ledgers as of now, in the order of their numbers. */
   ledgers(options: CallOptions = {}): Promise<Ledger[]> {
     const decode = (response: Buffer) => [
       ...plain(fromBinary(ListLedgersResponseSchema, response)).ledgers.map(ledgerOf),
@@ -481,8 +484,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Gives the id of the ledger's account with this IBAN or account number, or null. The roles `lender`
-   * and `compliance` may ask this too.
+   * Returns the id of the ledger's account with this IBAN or account number, or null if there is
+   * none. The roles `lender` and `compliance` may call this too.
    */
   async resolveName(
     ledger: number,
@@ -495,8 +498,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Adds a server that is already running with `join` in its configuration. Resolves once that is
-   * decided, and `topology` then shows in which units the server votes. Rejects with
+   * Adds a server that is already running with `join` in its configuration. Resolves once the
+   * change is committed, and `topology` then shows in which units the server votes. Rejects with
    * `already_exists`, or with `failed_precondition` and the reason.
    */
   addServer(server: ClusterServer, options: CallOptions = {}): Promise<void> {
@@ -521,26 +524,28 @@ export class EvenkeelClient {
     return this.#change('DrainZone', () => encodeZone(DrainZoneRequestSchema, zone), options);
   }
 
-  /** Lets the zone lead units again. */
+  /** Undoes `drainZone`, so that the zone may lead units again. */
   restoreZone(zone: string, options: CallOptions = {}): Promise<void> {
     return this.#change('RestoreZone', () => encodeZone(RestoreZoneRequestSchema, zone), options);
   }
 
   /**
-   * Adds a zone, in which servers may then be added. This call and those up to `survive` resolve
-   * once the change is decided: replicas and leaders then move in the background. A refusal changes
-   * nothing, and its message begins with a code for the reason, such as `zone_exists`.
+   * Adds a zone, to which servers can then be added.
+   *
+   * Like the other changes of zones and replicas, this resolves once the change is committed:
+   * replicas and leaders then move in the background. A refusal changes nothing, and its message
+   * begins with a code for the reason, such as `zone_exists`.
    */
   addZone(zone: NewZone, options: CallOptions = {}): Promise<void> {
     return this.#change('AddZone', () => encodeAddZone(zone), options);
   }
 
-  /** Gives a zone another leader weight, or while it has no servers another city. */
+  /** Changes a zone's leader weight or, while it has no servers, its city. */
   setZone(zone: string, settings: ZoneSettings, options: CallOptions = {}): Promise<void> {
     return this.#change('SetZone', () => encodeSetZone(zone, settings), options);
   }
 
-  /** Removes a zone that has no servers any more. */
+  /** Removes a zone that has no servers. */
   removeZone(zone: string, options: CallOptions = {}): Promise<void> {
     return this.#change('RemoveZone', () => encodeZone(RemoveZoneRequestSchema, zone), options);
   }
@@ -556,7 +561,10 @@ export class EvenkeelClient {
     return this.#write('Cluster/MoveUnit', () => encodeMoveUnit(unit, move), decodePlan, options);
   }
 
-  /** Restricts a unit to some zones and moves its replicas there. An empty list lifts the limit. */
+  /**
+   * Restricts a unit to some zones and moves its replicas there. An empty list lifts the
+   * restriction.
+   */
   placeUnit(
     unit: number,
     zones: readonly string[],
@@ -578,15 +586,19 @@ export class EvenkeelClient {
     return this.#write('Cluster/BalanceUnits', encode, decodePlan, options);
   }
 
-  /** Chooses up to two servers that hold every unit, and so can be promoted. An empty list means none. */
+  /**
+   * Chooses up to two full replicas: servers that hold every unit, and so can be promoted to found
+   * a new cluster after a disaster. An empty list means none.
+   */
   setKeepers(ids: readonly number[], options: CallOptions = {}): Promise<void> {
     return this.#change('SetKeepers', () => encodeKeepers(ids), options);
   }
 
   /**
-   * Sets whether a commit must be stored in two zones or in two cities. With `city`, `arbiter` may name
-   * a bucket that decides which of two cities goes on alone. Without it any arbiter is dropped.
-   * The servers first check the bucket, which may take 40 s.
+   * Sets whether a commit must be stored in two zones or in two cities (regions). With `city`,
+   * `arbiter` may name an S3 bucket that serves as tie-breaker, and decides which of two cities
+   * continues alone. The servers first check the bucket, which may take 40 s. Without `arbiter`,
+   * any existing one is dropped.
    */
   survive(
     survives: Survives,
@@ -599,9 +611,9 @@ export class EvenkeelClient {
   }
 
   /**
-   * Makes all servers delete the rows up to the `horizon` that `evenkeel archive --dry-run --json` has
-   * printed. That command verifies the backup's files. The server refuses a horizon whose records no
-   * backup has stored.
+   * Makes all servers delete the rows up to an archive `horizon`, as printed by `evenkeel archive
+   * --dry-run --json`. That command verifies the backup's files. The server refuses a horizon whose
+   * records no backup has stored.
    */
   archive(
     horizon: object,
@@ -618,8 +630,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Tells the cluster that this reader of `watch` has stored all units' events from before a time.
-   * `archive` then refuses to pass that time, also while the reader is down.
+   * Records that the `watch` consumer `name` has stored the events of all units from before a time.
+   * `archive` then refuses to delete later rows, even while the consumer is down.
    */
   reportFeed(name: string, beforeTimestamp: bigint, options: CallOptions = {}): Promise<void> {
     const encode = () =>
@@ -631,9 +643,9 @@ export class EvenkeelClient {
   }
 
   /**
-   * Picks a random new party whose accounts live in this unit, for a customer whose data must stay
-   * in a place. Only the first call asks a server. Rejects with `invalid_argument` if there is no
-   * such unit.
+   * Returns a random new party (customer number, for `accountId`) whose accounts live in this unit,
+   * for a customer whose data must stay in one location. Only the first call contacts a server.
+   * Rejects with `invalid_argument` if there is no such unit.
    *
    * @example
    * ```ts
@@ -647,12 +659,14 @@ export class EvenkeelClient {
     return drawParty(units, unit);
   }
 
-  /** Gives the cluster as the answering server sees it. */
+  /** Returns the cluster's servers, zones, units and health, as the answering server sees them. */
   topology(options: CallOptions = {}): Promise<Topology> {
     return this.#read('Cluster/GetTopology', nothing, decodeTopology, options);
   }
 
-  /** Gives the transfers that are on their way from this unit to another, as of now. */
+  /**
+   * Returns the unfinished cross-unit transfers (crossings) that started in a unit, oldest first.
+   */
   openCrossings(query: OpenCrossingsQuery, options: CallOptions = {}): Promise<OpenCrossings> {
     const encode = () =>
       encodeRequest(ListOpenCrossingsRequestSchema, checkedObject('query', query), ['unit']);
@@ -660,10 +674,10 @@ export class EvenkeelClient {
   }
 
   /**
-   * Gives sums over all accounts of all units at one consistent moment: a new one, or an earlier
-   * one by its epoch. Rejects with `invalid_argument` if there is no such epoch yet, and with
-   * `not_found` if it is no longer kept. With `ledger`, which must exist, only that ledger's sums
-   * are returned, but `wrong` still covers all ledgers.
+   * Returns the sums over all accounts at one consistent snapshot of all units: a new snapshot, or
+   * an earlier one by its number, `epoch`. Rejects with `invalid_argument` if there is no such
+   * epoch yet, and with `not_found` if it is no longer kept. With `ledger`, which must exist, only
+   * that ledger's sums are returned, but `wrong` still covers all ledgers.
    */
   trialBalance(
     epoch?: number,
@@ -675,7 +689,7 @@ export class EvenkeelClient {
   }
 
   /**
-   * Gives the caller's name and grants, as the answering server knows them.
+   * Returns the caller's name and grants, as the answering server knows them.
    *
    * @example
    * ```ts
@@ -688,15 +702,15 @@ export class EvenkeelClient {
     return this.#read('Access/WhoAmI', nothing, decodeIdentity, options);
   }
 
-  /** Gives all grants, and the requests that wait for a second person, as of now. */
+  /** Returns all grants, and the requests that are waiting for a second person's approval. */
   grants(options: CallOptions = {}): Promise<Grants> {
     return this.#read('Access/ListGrants', nothing, decodeGrants, options);
   }
 
   /**
-   * Gives a name a role, in place of its grants with the same role and ledgers. `changed` is false
-   * if it had these very grants. A change that waits for a second person rejects with
-   * `failed_precondition`, and its text names the request.
+   * Grants a role to a caller name, replacing its grants with the same role and ledgers. `changed` is
+   * false if it already had exactly these grants. A change that needs a second person's approval
+   * rejects with `failed_precondition`, and the message names the waiting request.
    *
    * @example
    * ```ts
@@ -709,8 +723,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Takes a role away, in these ledgers or in all, and from open streams too. `changed` is false if
-   * the name had no such grant, or if an earlier try of this call has taken it.
+   * Revokes a role, in these ledgers or in all, with effect on open streams too. `changed` is false
+   * if the name had no such grant, or if an earlier attempt of this call has revoked it.
    */
   revoke(
     grant: Pick<NewGrant, 'name' | 'role' | 'ledgers'>,
@@ -720,8 +734,8 @@ export class EvenkeelClient {
   }
 
   /**
-   * Reserves a ledger for the bank, so that only lenders book on the bank's own accounts while rights
-   * are in force. `undo` opens them to all writers again.
+   * Reserves a ledger for the bank: while grants are enforced, only the role `lender` may book on
+   * the bank's internal accounts. `undo` opens them to all writers again.
    */
   reserveLedger(
     change: { readonly ledger: number; readonly undo?: boolean },
@@ -731,10 +745,10 @@ export class EvenkeelClient {
   }
 
   /**
-   * Starts enforcing grants, which cannot be undone. `keepLocal` grants all roles to `local`. With
-   * `fourEyes` a second person must approve every grant and revoke, and changes of servers, of
-   * audit keys, of where units live and of what commits survive. Rejects with `failed_precondition`
-   * and the reason while a server is not ready.
+   * Starts enforcing grants, which cannot be undone. `keepLocal` grants all roles to the caller
+   * name `local`. With `fourEyes` a second person must approve every grant and revoke, and changes
+   * of servers, audit keys, unit placement and the commit rule (`survive`). Rejects with
+   * `failed_precondition` and the reason while a server is not ready.
    */
   enableRights(
     how: { readonly keepLocal?: boolean; readonly fourEyes?: boolean } = {},
@@ -743,30 +757,35 @@ export class EvenkeelClient {
     return this.#changeRights(Access.method.enableRights, how, options);
   }
 
-  /** Carries out a waiting request of somebody else. */
+  /**
+   * Approves and carries out another person's waiting request. `grants` lists the requests with
+   * their numbers.
+   */
   approve(number: number, options: CallOptions = {}): Promise<Approved> {
     return this.#changeRights(Access.method.approve, { number }, options);
   }
 
-  /** Discards a waiting request. `text` describes it. */
+  /** Discards a request that is waiting for approval. The returned `text` describes it. */
   reject(number: number, options: CallOptions = {}): Promise<{ readonly text: string }> {
     return this.#changeRights(Access.method.reject, { number }, options);
   }
 
-  /** Counts the calls that are queued or unanswered, not including watches. */
+  /** Returns the number of calls that are queued or unanswered, not including watches. */
   callsUnderWay(): number {
     return this.#calls.count + this.#submitter.promises.length;
   }
 
-  /** Ends all connections. Requests without an answer reject with `closed`. */
+  /** Closes all connections at once. Unanswered requests reject with `closed`. */
   close(): void;
   /**
-   * Takes no further request, waits for the answers to those under way, and then ends all
-   * connections. Requests without an answer in time reject with `closed`. Watches end at once.
+   * Closes gracefully: accepts no further request, waits up to `waitMs` for those in flight, and
+   * then closes all connections. Requests that are still unanswered reject with `closed`. Watches
+   * end at once.
    */
   close(options: CloseOptions): Promise<void>;
   close(options?: CloseOptions): void | Promise<void> {
-    // As a listener, `close` is called with such things as the name of a signal.
+    // When `close` is used as an event listener, its argument may be anything, such as a signal
+    // name.
     if (options?.waitMs !== undefined) return this.#closeAfterAnswers(options);
     this.#closing.abort(new ClientError('closed', 'the client was closed'));
     this.#end();

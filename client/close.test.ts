@@ -64,7 +64,7 @@ it('ends at once when it is closed again without waiting', async () => {
   await closing;
 });
 
-it('refuses a time that is none, and stays open', async () => {
+it('refuses an invalid waitMs, and stays open', async () => {
   const { server, client, calls } = await underWay();
   await expect(client.close({ waitMs: -1 })).rejects.toThrow('[invalid_argument] waitMs: -1');
   server.speak();

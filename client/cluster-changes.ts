@@ -35,12 +35,13 @@ export function encodeRemoveServers(ids: readonly number[], acceptRisk: boolean)
   return encodeRequest(RemoveServersRequestSchema, { ids, acceptRisk });
 }
 
-/** The requests to drain, restore and remove a zone have the same field. */
+/** Encodes a DrainZone, RestoreZone or RemoveZone request, whose only field is the zone's name. */
 export function encodeZone(schema: DescMessage, zone: string): Buffer {
   if (zone === '') throw new ClientError('invalid_argument', 'zone: not given');
   return encodeRequest(schema, { zone }, ['zone']);
 }
 
+/** Throws `invalid_argument` unless `id` is a valid server id. */
 export function checkId(id: number, name = 'id'): void {
   if (Number.isInteger(id) && id >= 1 && id <= SERVER_ID_MAX) return;
   throw new ClientError('invalid_argument', `${name}: ${id}, must be 1 .. ${SERVER_ID_MAX}`);

@@ -11,8 +11,8 @@ interface Waiting {
 }
 
 /**
- * Limits the calls of one client: as many are in flight as are answered soon, and the others wait
- * here in their order.
+ * Client-side backpressure: limits the calls in flight to an adaptive limit that follows the
+ * response times. Further calls wait in a FIFO queue.
  */
 export class ConcurrencyLimiter {
   readonly #pace = new Pace(CALLS_PACE);
@@ -20,8 +20,9 @@ export class ConcurrencyLimiter {
   readonly #waiting = new Set<Waiting>();
 
   /**
-   * Gives false if the turn doesn't come early enough for an answer by `deadlineMs`, on the clock
-   * of performance.now(), or before the signal is aborted. Whoever has had a turn must call `leave`.
+   * Waits for a free slot, which the caller must then `release`. Resolves to false if the signal is
+   * aborted, or if no slot is free early enough for a response by `deadlineMs`, on the clock of
+   * performance.now().
    */
   enter(deadlineMs: number, signal: AbortSignal): Promise<boolean> {
     if (this.#inFlight < this.#pace.limit && this.#waiting.size === 0) {
@@ -38,7 +39,10 @@ export class ConcurrencyLimiter {
     });
   }
 
-  /** `answer` is null if no server was asked. */
+  /**
+   * Frees a slot, and adapts the limit to the result of the attempt that was sent at `sentMs`.
+   * `result` is null if nothing was sent.
+   */
   leave(answer: Answer<unknown> | null, sentMs = 0): void {
     const nowMs = performance.now();
     if (answer !== null && 'value' in answer)

@@ -4,7 +4,7 @@ import { decodeOpenCrossings } from './crossings.ts';
 import { encodeRequest } from './messages.ts';
 import { decode, encode, toBytes } from './testing/schema.ts';
 
-it('open crossings are asked for as the contract has it', () => {
+it('the request for open crossings matches the .proto file', () => {
   const query = encodeRequest(ListOpenCrossingsRequestSchema, {
     unit: 256,
     minAgeMs: 2 ** 32 - 1,
@@ -21,7 +21,7 @@ it('open crossings are asked for as the contract has it', () => {
   );
 });
 
-it('and decode to what they hold', () => {
+it('the response with open crossings is decoded', () => {
   const wide = {
     id: 2n ** 128n - 1n,
     debitAccountId: 1n,

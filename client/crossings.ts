@@ -2,38 +2,40 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { ListOpenCrossingsResponseSchema } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { plain } from './messages.ts';
 
-/** A transfer on its way from one unit to another. */
+/** An unfinished transfer between accounts in different units (a crossing). */
 export interface OpenCrossing {
   readonly id: bigint;
   readonly debitAccountId: bigint;
   readonly creditAccountId: bigint;
   readonly amount: bigint;
   readonly ledger: number;
+  /** The unit in which the transfer started. */
   readonly homeUnitId: number;
+  /** The other unit, which decides whether the transfer is booked. */
   readonly farUnitId: number;
   /**
-   * `reserved` waits for the decision of the far unit. `decided` must still be posted or released
-   * in the home unit.
+   * The phase of the cross-unit commit. `reserved`: waiting for the deciding (far) unit. `decided`:
+   * the originating (home) unit must still post or release the amount.
    */
   readonly step: 'unspecified' | 'reserved' | 'decided';
   readonly ageNs: bigint;
-  /** The caller may not read this transfer, so the amount and both account ids are given as 0. */
+  /** Set if the caller may not read this transfer. The amount and both account ids are then 0. */
   readonly hidden?: true;
 }
 
 export interface OpenCrossingsQuery {
-  /** The number of the home unit, from 1 on. `topology` lists the units. */
+  /** The unit in which the transfers started, numbered from 1. `topology` lists the units. */
   readonly unit: number;
-  /** Gives only crossings that have been open for at least this long. @default 0 */
+  /** Returns only transfers that have been unfinished for at least this long. @default 0 */
   readonly minAgeMs?: number;
-  /** The number of crossings to give at most, from 1 to 1000. @default 1000 */
+  /** The maximum number of results, from 1 to 1000. @default 1000 */
   readonly limit?: number;
 }
 
 export interface OpenCrossings {
-  /** The oldest crossing comes first. */
+  /** The unfinished cross-unit transfers, oldest first. */
   readonly crossings: readonly OpenCrossing[];
-  /** The unit has more open crossings than the list. */
+  /** Whether the list was truncated at the query's `limit`. */
   readonly more: boolean;
 }
 

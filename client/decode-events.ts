@@ -18,7 +18,7 @@ const NO_CURSOR = new Uint8Array(0);
 
 export type WatchedEvent = LedgerEvent | NoteErasedEvent;
 
-/** Leaves out events of kinds that only a newer server knows. */
+/** Decodes a WatchEventsResponse. Skips events of kinds that only a newer server knows. */
 export function decodeEvents(bytes: Uint8Array): Omit<EventBatch<WatchedEvent>, 'isResumed'> {
   const reader = new BinaryReader(bytes);
   const events: WatchedEvent[] = [];
@@ -114,7 +114,7 @@ function eventOf(fields: Fields): WatchedEvent | null {
   }
   const booked = present(fields.transfer, 'transfer');
   const requestedAmount = fields.requestedAmount ?? booked.amount;
-  // Nearly all events are made here, and a spread would take longer than all their decoding.
+  // Hot path: an object spread here would take longer than decoding the whole event.
   return {
     timestamp,
     cursor,
@@ -128,7 +128,10 @@ function eventOf(fields: Fields): WatchedEvent | null {
   };
 }
 
-/** The record was decoded for this event alone, so it may be changed. */
+/**
+ * Returns the account with its balances after the event, or only the balances if `record` is null.
+ * Modifies `record` in place, which is safe because no other event shares it.
+ */
 function withBalances(record: Account | null, after: Balances | null): EventAccount | null {
   return record === null || after === null ? after : Object.assign(record, after);
 }

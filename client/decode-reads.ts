@@ -62,7 +62,7 @@ export function decodeAccountBalance(bytes: Uint8Array): AccountBalance {
   return { ...found, ledger, final, ...(flags !== 0 && { flags }) };
 }
 
-/** All pages have their rows in field 1, and the token of the next page in field 2. */
+/** Decodes any paged response: the rows are field 1, and the next page's token is field 2. */
 function page<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) => T): Page<T> {
   const reader = new BinaryReader(bytes);
   const rows: T[] = [];
@@ -76,7 +76,10 @@ function page<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) =>
   return { rows, nextPageToken };
 }
 
-/** Gives a copy, for a view would keep the whole response in memory. */
+/**
+ * Reads a page token, or null if it is empty. It is copied, because a view would keep the whole
+ * response in memory.
+ */
 function token(reader: BinaryReader): Uint8Array | null {
   const bytes = Uint8Array.from(reader.bytes());
   return bytes.length === 0 ? null : bytes;

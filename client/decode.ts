@@ -1,3 +1,6 @@
+// Hand-written protobuf decoders for the frequent responses. A hex constant such as 0x0a is a
+// field's tag: (field number << 3) | wire type.
+
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { decodeNote, type Note } from './note.ts';
 import { accountStatus, transferStatus } from './status.ts';
@@ -30,7 +33,10 @@ export function decodeTransferResults(bytes: Uint8Array): TransferResult[] {
   return decodeStreamAnswer(bytes).results;
 }
 
-/** Reads an answer on a stream. `messages` says which message each result is for. */
+/**
+ * Decodes a response on a SubmitTransfers stream. `messages[i]` is the number of the request
+ * message that `results[i]` belongs to.
+ */
 export function decodeStreamAnswer(bytes: Uint8Array): {
   readonly messages: readonly number[];
   readonly results: TransferResult[];
@@ -58,7 +64,10 @@ export function decodeStreamAnswer(bytes: Uint8Array): {
   return { messages: messages.length === 0 ? [0] : messages, results };
 }
 
-/** Nearly every result is the same 14 bytes, which say `created`, and then its timestamp. */
+/**
+ * Whether the result at `at` fits the fast path: the 14 fixed bytes that encode the status
+ * `created`, followed only by the timestamp. Nearly every result does.
+ */
 function isPlainCreated(view: DataView, at: number): boolean {
   return (
     at + PLAIN_CREATED_BYTES <= view.byteLength &&
@@ -103,8 +112,8 @@ export function decodeTransfers(bytes: Uint8Array): Transfer[] {
 }
 
 /**
- * Reads all elements of field 1. A newer server may send other fields, which are skipped here as
- * everywhere.
+ * Decodes the repeated field 1 of a message. Other fields, which a newer server may send, are
+ * skipped.
  */
 function list<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) => T): T[] {
   const reader = new BinaryReader(bytes);
@@ -204,12 +213,16 @@ export function balances(reader: BinaryReader): Balances {
   };
 }
 
+/** Reads the length of a nested message, and returns the position at which it ends. */
 export function endOf(reader: BinaryReader): number {
   const length = reader.uint32();
   return reader.pos + length;
 }
 
-/** Numbers are put together here, since each step of arithmetic on a bigint makes a new one. */
+/**
+ * The size of the scratch buffer in which 64- and 128-bit numbers are assembled. Bigint arithmetic
+ * would allocate at every step.
+ */
 const WIDE_BYTES = 16;
 const WIDE = new DataView(new ArrayBuffer(WIDE_BYTES));
 

@@ -44,7 +44,9 @@ const transfer = fc.record({
   timestamp: u64,
 });
 
-/** As protobufjs gives it: its names, and zeros left out, but for that of an amount. */
+/**
+ * Converts a value to protobufjs's form: its field names, and zeros omitted except for an amount.
+ */
 function plain(value: object): Plain {
   return Object.fromEntries(
     Object.entries(value)
@@ -106,7 +108,7 @@ describe('requests that protobufjs decodes', () => {
     });
   });
 
-  it('say nothing of the amount only for a void that has none', () => {
+  it('omit the amount only for a void that has none', () => {
     const resolution = { id: 1n, pendingId: 2n } as unknown as NewTransfer;
     const flags = TransferFlag.voidPendingTransfer;
     const bytes = encodeTransfers([{ ...resolution, flags }], false);

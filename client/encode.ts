@@ -1,24 +1,36 @@
+// Hand-written protobuf encoders for the frequent requests, which validate each value as they write
+// it. A hex constant such as 0x0a is a field's tag: (field number << 3) | wire type.
+
 import { NOTE_BYTES_MAX } from '../proto/note.ts';
 import { ClientError } from './error.ts';
 import { NOTE_TEXTS, type Note, noteProblem } from './note.ts';
 import { type NewAccount, type NewTransfer, TransferFlag } from './types.ts';
 
-/** A request may have so many events. */
+/** The maximum number of accounts, transfers or ids in one request. */
 const EVENTS_MAX = 8_190;
-/** The longest event has a tag and a length, six u128, two u64, three u32 and two u16. */
+/**
+ * The maximum encoded size of an account or a transfer without a note: tag and length, 6 u128, 2
+ * u64, 3 u32 and 2 u16.
+ */
 const EVENT_BYTES_MAX = 3 + 6 * 18 + 2 * 9 + 3 * 6 + 2 * 4;
-/** A note's fields and pairs have tags and lengths, and its value day ten characters. */
+/**
+ * The maximum encoded size of a transfer note: its texts, plus tags, lengths and the 10 characters
+ * of the value day.
+ */
 const NOTE_WIRE_BYTES_MAX = NOTE_BYTES_MAX + 128;
-/** A flag has a tag and a 1. */
+/** The encoded size of a boolean field that is true: the tag and a 1. */
 const FLAG_BYTES = 2;
 const BALANCES_TAG = 0x10;
-/** Single transfers share chunks of this size, for a buffer each would cost more than encoding. */
+/**
+ * The size of the shared buffers that single transfers are encoded into. Allocating a buffer for
+ * each would cost more than encoding it.
+ */
 const CHUNK_BYTES = 16 << 10;
 let chunk: Encoder | null = null;
 
 /**
- * JavaScript programs may forget a value, and what isn't sent means 0: so these are refused if they
- * are `undefined`. A post or void may leave out what it takes from its pending transfer.
+ * The mandatory fields of a new account. `undefined` is refused, because an omitted protobuf field
+ * means 0, and JavaScript callers may forget a value.
  */
 const ACCOUNT_NEEDS = ['id', 'ledger', 'code'] as const;
 const TRANSFER_NEEDS = [
@@ -29,15 +41,17 @@ const TRANSFER_NEEDS = [
   'ledger',
   'code',
 ] as const;
+/** The mandatory fields of a post, which takes the others from its pending transfer. */
 const POST_NEEDS = ['id', 'pendingId', 'amount'] as const;
 const VOID_NEEDS = ['id', 'pendingId'] as const;
 
 const U64_MAX = 2n ** 64n - 1n;
 const U128_MAX = 2n ** 128n - 1n;
 
-/** Writes one transfer as an element of a request's list. */
+/** Encodes one transfer as an element of a request's `transfers` field. */
 export function encodeTransfer(transfer: NewTransfer): Buffer {
-  // A getter of the caller's object may book another transfer meanwhile, which gets another chunk.
+  // Take the shared buffer while writing: a getter on the caller's object could submit another
+  // transfer meanwhile, which then gets a new buffer.
   const encoder =
     chunk !== null && chunk.pos <= CHUNK_BYTES - EVENT_BYTES_MAX - NOTE_WIRE_BYTES_MAX
       ? chunk
@@ -56,7 +70,8 @@ export function encodeTransfers(transfers: readonly NewTransfer[], balances: boo
   try {
     for (; i < count; i += 1) encoder.transfer(transfers[i]!, 'transfers', count - i - 1);
   } catch (error) {
-    // Only a transfer that is refused is worth the text that names it.
+    // Encode the invalid transfer again, to throw with its index in the message. Building that path
+    // for every transfer would be slow.
     new Encoder(EVENT_BYTES_MAX).transfer(transfers[i]!, `transfers[${i}]`);
     throw error;
   }
@@ -71,7 +86,10 @@ export function encodeAccounts(accounts: readonly NewAccount[]): Buffer {
   return encoder.finish();
 }
 
-/** `consistent` is field 2 of both look-ups, and `notes` field 3 of that of transfers. */
+/**
+ * Encodes a request with a list of ids. `consistent` is field 2 of LookupAccounts and
+ * LookupTransfers, and `notes` is field 3 of LookupTransfers.
+ */
 export function encodeIds(ids: readonly bigint[], consistent = false, notes = false): Buffer {
   const count = countOf('ids', ids);
   const encoder = new Encoder(count * 18 + 2 * FLAG_BYTES);
@@ -87,7 +105,10 @@ function countOf(what: string, events: readonly unknown[] | undefined): number {
   throw new ClientError('invalid_argument', `${what}: ${count}, must be 1 .. ${EVENTS_MAX}`);
 }
 
-/** Nearly all transfers pass this test, which is much faster than going through a list of names. */
+/**
+ * Whether a transfer is neither a post nor a void, and has all mandatory fields. This fast path
+ * avoids looping over a list of field names.
+ */
 function hasUsualFields(transfer: Partial<NewTransfer>): boolean {
   return (
     needsOf(transfer.flags) === TRANSFER_NEEDS &&
@@ -113,7 +134,10 @@ function checkGiven<Event>(event: Event, needs: readonly (keyof Event & string)[
 class Encoder {
   pos = 0;
   #bytes: Buffer;
-  /** A DataView writes the low 64 bits of a BigInt several times as fast as a Buffer does. */
+  /**
+   * A view of `#bytes`. A DataView writes the low 64 bits of a bigint several times as fast as a
+   * Buffer.
+   */
   #view: DataView;
 
   constructor(capacityBytes: number) {
@@ -125,7 +149,10 @@ class Encoder {
     return this.#bytes.subarray(start, this.pos);
   }
 
-  /** The buffer grows for a note, and then still has space for `following` plain transfers. */
+  /**
+   * Appends a transfer. `path` names it in errors. If a note makes the buffer grow, space is kept
+   * for `following` more transfers without notes.
+   */
   transfer(transfer: NewTransfer, path: string, following = 0): void {
     checkObject(transfer, path);
     if (!hasUsualFields(transfer)) checkGiven(transfer, needsOf(transfer.flags), path);
@@ -133,7 +160,7 @@ class Encoder {
     this.u128(0x0a, transfer.id, path, 'id');
     this.u128(0x12, transfer.debitAccountId, path, 'debitAccountId');
     this.u128(0x1a, transfer.creditAccountId, path, 'creditAccountId');
-    // An amount of 0 is written too, for a server refuses a post without any.
+    // An amount of 0 is written too, because a server refuses a post without an amount.
     if (transfer.amount !== undefined) this.element(0x22, transfer.amount, path, 'amount');
     this.u128(0x2a, transfer.pendingId, path, 'pendingId');
     this.u128(0x32, transfer.userData128, path, 'userData128');
@@ -199,7 +226,7 @@ class Encoder {
     this.#close(start);
   }
 
-  /** Writes nothing for 0. */
+  /** Appends a 128-bit field, or nothing for 0 or undefined. */
   u128(tag: number, value: bigint | undefined, path: string, name?: string): void {
     if (value === undefined) return;
     const { pos } = this;
@@ -208,8 +235,8 @@ class Encoder {
   }
 
   /**
-   * Writes 0 too, for an element of a list must not get lost. A value takes 8 bytes where they are
-   * enough.
+   * Appends a 128-bit value as big-endian bytes, 8 if they suffice and otherwise 16. It writes 0
+   * too, because a list must not lose an element.
    */
   element(tag: number, value: bigint, path: string, name?: string): void {
     const { pos } = this;
@@ -226,7 +253,7 @@ class Encoder {
     this.#view.setBigUint64(this.pos - 8, value);
   }
 
-  /** Writes nothing for 0. */
+  /** Appends a fixed64 field, or nothing for 0 or undefined. */
   u64(tag: number, value: bigint | undefined, path: string, name: string): void {
     if (value === undefined) return;
     if (!isU64(value)) bigintOf(value, 64, path, name);
@@ -236,12 +263,15 @@ class Encoder {
     if (this.#endsWithZero()) this.pos -= 9;
   }
 
-  /** Reading the last 8 bytes back is faster than comparing a bigint with 0. */
+  /**
+   * Whether the last 8 bytes written are all 0. Reading them back is faster than comparing a bigint
+   * with 0.
+   */
   #endsWithZero(): boolean {
     return (this.#view.getInt32(this.pos - 8) | this.#view.getInt32(this.pos - 4)) === 0;
   }
 
-  /** Writes nothing for 0. */
+  /** Appends a varint field, or nothing for 0 or undefined. */
   u32(
     tag: number,
     value: number | undefined,
@@ -264,7 +294,10 @@ class Encoder {
     this.pos = pos + 1;
   }
 
-  /** Begins a field whose length `#close` writes. An event is field 1 of its request. */
+  /**
+   * Begins a length-delimited field, and returns the start of its content for `#close`, which
+   * writes the length. The default tag is field 1, a request's list of accounts or transfers.
+   */
   #open(tag = 0x0a): number {
     this.#bytes[this.pos] = tag;
     this.pos += 2;
@@ -285,7 +318,10 @@ class Encoder {
   }
 }
 
-/** Each comparison of bigints is a call out of compiled code, and this needs only one. */
+/**
+ * Whether the value is a bigint from 0 to 2^64-1. It uses a single bigint comparison, because each
+ * is a slow call out of V8's compiled code.
+ */
 function isU64(value: unknown): boolean {
   return typeof value === 'bigint' && BigInt.asUintN(64, value) === value;
 }
@@ -309,6 +345,7 @@ export function bigintOf(value: unknown, bits: 64 | 128, path: string, name?: st
   return isInRange ? value : refuse(path, name, value, `a bigint, 0 .. 2^${bits}-1`);
 }
 
+/** Throws `invalid_argument` for the field `path.name`, saying what was expected. */
 export function refuse(
   path: string,
   name: string | undefined,

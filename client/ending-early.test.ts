@@ -59,7 +59,7 @@ it.each(Object.entries(WRITES))('%s may be booked if it is ended once sent', asy
   expect(listeners(signal)).toBe(0);
 });
 
-it('a read is done for nobody if it is ended', async () => {
+it('a read that is ended early never has an unknown outcome', async () => {
   const { server, client } = await serve();
   server.silent = true;
   const { signal, abort } = aborting();
@@ -98,7 +98,7 @@ it.each(Object.entries(CALLS))(
   },
 );
 
-it.each(Object.entries(CALLS))('%s gives its place back', async (_, ask) => {
+it.each(Object.entries(CALLS))('%s releases its slot', async (_, ask) => {
   const { server, client } = await serve({ maxInFlight: 4 });
   await ask(client, 1, {});
   server.silent = true;

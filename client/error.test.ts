@@ -55,7 +55,7 @@ async function serve(errors: readonly object[], last?: object): Promise<Evenkeel
 }
 
 describe.each(Object.entries(CALLS))('%s, refused since all disks are full', (_, call) => {
-  it('is tried again, and booked once there is room', async () => {
+  it('is retried, and booked once there is free space', async () => {
     expect((await call(await serve([KNOWN, KNOWN, KNOWN]))).status).toBe('created');
   });
 

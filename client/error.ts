@@ -3,34 +3,34 @@ import { type CallEnd, GrpcStatus, type NothingDone } from './connection/call-en
 /**
  * - `invalid_argument`: the request, or an option of the client, is wrong. Nothing was done. Don't
  *   retry.
- * - `failed_precondition`: the cluster is not in the right state, for example because it has as
- *   many ledgers as it takes. The text names the reason. Nothing was done. Don't retry before that
- *   has changed.
+ * - `failed_precondition`: the cluster is not in the right state, for example because it has
+ *   reached its limit of ledgers. The message names the reason. Nothing was done. Don't retry
+ *   before that has changed.
  * - `already_exists`: `createLedger` got a number or a name that another ledger has.
- * - `not_found`: the account doesn't exist, or the epoch is no longer kept.
+ * - `not_found`: the account doesn't exist, or the trial balance of that epoch is no longer kept.
  * - `archived`: the read needs transfers that only the backup has now. See `ArchivedError`. Don't
  *   retry.
- * - `unauthenticated`: the server, or a proxy in between, wants a certificate or a token, or refuses
- *   the one that it got. Nothing was done. Don't retry before that has changed.
+ * - `unauthenticated`: the server, or a proxy in between, wants a certificate or a token, or
+ *   refuses the one that it got. Nothing was done. Don't retry before that has changed.
  * - `permission_denied`: the caller's grants don't allow the request, or a proxy doesn't. Nothing
  *   was done. Don't retry before that has changed.
- * - `untrusted_server`: with `tls`, each server has shown a certificate that isn't trusted, or
- *   speaks no TLS. Nothing was done.
+ * - `untrusted_server`: with `tls`, each server has presented a certificate that isn't trusted, or
+ *   doesn't use TLS. Nothing was done.
  * - `other_cluster`: all servers belong to another cluster than the client's, such as one that was
  *   restored from a backup. Nothing was done. Only a new client can use that cluster.
- * - `unimplemented`: the program at this address doesn't know the call. It is no Evenkeel server,
- *   or too old for the call. Nothing was done.
- * - `disk_full`: the disks of all servers that could book it were full until its time was over.
- *   Nothing was booked.
- * - `overloaded`: the cluster had too much to do until its time was over. Nothing was begun. Ask
- *   again later, with less at a time.
- * - `unavailable`: no server could be asked in time. Nothing was done.
- * - `outcome_unknown`: the request was sent, and no answer came in time. It may be booked: ask
- *   again with the same id. This holds also if the caller was refused in a later try, or in the
- *   middle of a call of the bank.
+ * - `unimplemented`: the program at this address doesn't know the call. It is not an Evenkeel
+ *   server, or is too old for the call. Nothing was done.
+ * - `disk_full`: the disks of all servers that could book the request stayed full until it timed
+ *   out. Nothing was booked.
+ * - `overloaded`: the cluster stayed overloaded until the request timed out. Nothing was begun.
+ *   Retry later, with less at a time.
+ * - `unavailable`: no server could be reached in time. Nothing was done.
+ * - `outcome_unknown`: the request was sent, and no response came in time. It may be booked: retry
+ *   with the same id. This code is also used if the caller was refused in a later attempt, or in
+ *   the middle of a `bank` call.
  * - `aborted`: the `signal` of the call was aborted, and nothing was booked. A write that was sent
  *   has `outcome_unknown` instead. `cause` is the signal's reason.
- * - `closed`: the client was closed before the answer. A request that was sent may be booked.
+ * - `closed`: the client was closed before the response. A request that was sent may be booked.
  */
 export type ClientErrorCode =
   | 'invalid_argument'
@@ -50,6 +50,7 @@ export type ClientErrorCode =
   | 'aborted'
   | 'closed';
 
+/** The error with which calls reject. `code` says what happened, and whether to retry. */
 export class ClientError extends Error {
   readonly code: ClientErrorCode;
 
@@ -59,7 +60,10 @@ export class ClientError extends Error {
     this.code = code;
   }
 
-  /** The packages `evenkeel` and `@evenkeel/client` each have these classes, and know each other's errors. */
+  /**
+   * Makes `instanceof` work across the packages `evenkeel` and `@evenkeel/client`, each of which
+   * has its own copy of the error classes.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     // biome-ignore lint/complexity/noThisInStatic: this is the class after `instanceof`, perhaps a subclass
     return isInstance(value, this);
@@ -72,8 +76,9 @@ function isInstance(value: unknown, kind: object): boolean {
   return kind === ClientError || (kind === ArchivedError && 'horizon' in value);
 }
 
+/** A read needs old transfers that were archived: they are only in the backup now. */
 export class ArchivedError extends ClientError {
-  /** All transfers after this timestamp are there. */
+  /** The archive horizon, in nanoseconds since 1970. All later transfers can still be read. */
   readonly horizon: bigint;
 
   constructor(message: string, horizon: bigint) {
@@ -82,7 +87,10 @@ export class ArchivedError extends ClientError {
   }
 }
 
-/** Whoever answered refuses this client, whatever it asks, and may know nothing of the ledger. */
+/**
+ * Whether the call was refused regardless of its content: unauthenticated, not permitted or not
+ * implemented. Such a refusal may come from a proxy that knows nothing of the ledger.
+ */
 export function isTurnedAway({ code }: CallEnd): boolean {
   return (
     code === GrpcStatus.unauthenticated ||
@@ -92,10 +100,11 @@ export function isTurnedAway({ code }: CallEnd): boolean {
 }
 
 /**
- * Gives the error of a call that no other try would change, or null if one might.
+ * Returns the error for a failed call that no retry would change, or null if a retry might succeed.
  *
- * `mayBeDone` tells that an earlier try had no answer. If that try was booked, the ledger would say
- * so, but a program that refuses the client can't tell, nor can a server that is too old for the request.
+ * `mayBeDone` means that an earlier attempt got no response. The result is then `outcome_unknown`
+ * if this refusal says nothing about that attempt: the caller itself was refused, or the server is
+ * too old for the request.
  */
 export function finalError(end: CallEnd, address: string, mayBeDone = false): ClientError | null {
   const error = refusalOf(end, address);
@@ -117,7 +126,7 @@ function refusalOf({ code, details, horizon }: CallEnd, address: string): Client
     case GrpcStatus.outOfRange:
       return new ClientError('invalid_argument', details);
     case GrpcStatus.resourceExhausted:
-      // gRPC has one status for a busy server and for a request that no server will take.
+      // gRPC uses this status both for a busy server and for a request that is too large.
       return details.startsWith('Received message larger than max')
         ? new ClientError('invalid_argument', `the request is too large; split it (${details})`)
         : null;
@@ -138,7 +147,10 @@ function refusalOf({ code, details, horizon }: CallEnd, address: string): Client
   }
 }
 
-/** The reason why a request had no answer, and whether nothing of it was done in the last try. */
+/**
+ * Why an attempt failed. `nothingDone` is set if it certainly had no effect, and is the error code
+ * to report.
+ */
 export interface Reason {
   readonly text: string;
   readonly nothingDone?: NothingDone | 'untrusted_server' | undefined;
@@ -148,24 +160,30 @@ export function reasonOf(address: string, { details, nothingDone }: CallEnd): Re
   return { text: `${address}: ${details}`, nothingDone };
 }
 
-/** The reason for a request that waited for its turn and was never sent. */
+/**
+ * The failure reason of a request that waited for the client's concurrency limit and was never
+ * sent.
+ */
 export const NO_TURN: Reason = {
   text: 'overloaded: the cluster answers more slowly than this client asks; nothing of this request was begun',
   nothingDone: 'overloaded',
 };
 
-/** Tells that nothing was booked in this try. */
+/** Whether the failed attempt certainly had no effect. */
 export function isUnbegun({ unprocessed, nothingDone }: CallEnd): boolean {
   return unprocessed === true || nothingDone !== undefined;
 }
 
-/** A try needs this long at least to be safe from a busy moment of either end. */
+/**
+ * The least time worth allowing for an attempt. With less, a short pause of client or server could
+ * make it time out.
+ */
 export const TRY_MS_MIN = 100;
 
 /**
- * A server waits before it says that disks are full, because another one might take over. If too
- * little time is left for the pause and another such try, this refusal counts: a try that is cut off
- * would leave the outcome unknown.
+ * Whether a `disk_full` refusal should be final, because too little time is left for `pauseMs` and
+ * another attempt. Such attempts are slow, since a server first waits for another to take over, and
+ * one that the deadline cuts off would leave the outcome unknown.
  */
 export function isLastRefusal(
   end: CallEnd,
@@ -177,6 +195,10 @@ export function isLastRefusal(
   return end.nothingDone === 'disk_full' && nowMs + pauseMs + tryMs >= deadlineMs;
 }
 
+/**
+ * Returns the error for a request that is not retried any more. `mayBeDone` means that it may be
+ * booked.
+ */
 export function gaveUp(mayBeDone: boolean, { text, nothingDone }: Reason): ClientError {
   if (mayBeDone) {
     return new ClientError(
@@ -189,7 +211,9 @@ export function gaveUp(mayBeDone: boolean, { text, nothingDone }: Reason): Clien
     : new ClientError(nothingDone, text);
 }
 
-/** Gives the error of a call that its caller, or the end of the client, has ended. */
+/**
+ * Returns the error for a call that was aborted by its caller's signal, or by closing the client.
+ */
 export function abortedBy(reason: unknown, mayBeDone: boolean): ClientError {
   if (reason instanceof ClientError && reason.code === 'closed') return reason;
   return mayBeDone
@@ -202,8 +226,8 @@ export function abortedBy(reason: unknown, mayBeDone: boolean): ClientError {
 }
 
 /**
- * A closed client rejects its calls under way. Whoever closes it need not look at them any more,
- * and Node would end the process for a rejection that nobody looks at.
+ * Suppresses the unhandled-rejection error of a promise. Closing a client rejects its calls in
+ * flight, and Node would end the process if nobody awaits them.
  */
 export function ignoreIfUnseen(promise: Promise<unknown>): void {
   promise.catch(() => {});

@@ -1,15 +1,15 @@
 /** A change in the client's connections, for logs and metrics. The client fails over by itself. */
 export type ClientEvent =
-  /** A server has answered: the first one, or one that had failed. */
+  /** A server has responded: the first one, or one that had failed. */
   | { readonly kind: 'connected'; readonly address: string }
   /**
-   * A server has given no answer, for `reason`. This comes once until it answers again, however
-   * many tries fail.
+   * A server has failed to respond, for `reason`. This is reported once until it responds again,
+   * however many attempts fail.
    */
   | { readonly kind: 'failed'; readonly address: string; readonly reason: string }
   /**
-   * The server at `address` has answered after the one at `from` had not, for `reason`. A change
-   * within a group is no move.
+   * The client has failed over from the server at `from` to the one at `address`, for `reason`. A
+   * switch within a group of `addresses` is not reported.
    */
   | {
       readonly kind: 'moved';
@@ -18,8 +18,9 @@ export type ClientEvent =
       readonly reason: string;
     }
   /**
-   * The client's cluster was succeeded by a promotion, and the client uses only the successor from
-   * now on. Send again, with the same ids, all that was answered with a timestamp from `resendFrom` on.
+   * After a disaster, a surviving server was promoted to found a successor cluster, which the
+   * client uses from now on. Resend, with the same ids, everything that was acknowledged with a
+   * timestamp of `resendFrom` or later.
    */
   | {
       readonly kind: 'succeeded';
@@ -30,8 +31,8 @@ export type ClientEvent =
     };
 
 /**
- * Tells a listener of an event once the client is done with its own work, for the listener may do
- * anything, such as close the client. An error of the listener becomes a warning of the process.
+ * Calls the listener asynchronously, because it may do anything, such as close the client. An error
+ * of the listener becomes a process warning.
  */
 export function tell(listener: (event: ClientEvent) => unknown, event: ClientEvent): void {
   Promise.resolve(event)

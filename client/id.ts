@@ -4,16 +4,17 @@ import { ClientError } from './error.ts';
 
 const RANDOM_BITS = 80n;
 const RANDOM_MAX = (1n << RANDOM_BITS) - 1n;
-/** Random bytes for this many ids are drawn at a time. */
+/** The number of ids for which random bytes are drawn at once. */
 const POOL_IDS = 512;
 const RANDOM_BYTES = 10;
 
 /**
- * Makes ids that ascend within a process and, to a millisecond, between processes: 48 bits of
- * milliseconds, and then 80 random bits. The ledger finds duplicates of such ids fastest.
+ * Generates time-ordered ids, like ULIDs: 48 bits of milliseconds, then 80 random bits. They ascend
+ * strictly within a process, and to a millisecond between processes. The ledger's duplicate check
+ * is fastest for such ids.
  *
- * Within a millisecond, or while the clock is behind, the last id is counted up, so that no id is
- * given twice.
+ * Within a millisecond, or while the clock is behind, the last id is incremented, so that no id
+ * repeats.
  */
 export class IdSource {
   readonly #nowMs: () => number;
@@ -21,7 +22,9 @@ export class IdSource {
   #poolAt = this.#pool.length;
   #lastMs = 0;
   #last = 0n;
-  /** After so many more ids the random bits overflow. It is exact wherever it can reach 0. */
+  /**
+   * Increments left until the random bits overflow. As a float it is rounded only when far from 0.
+   */
   #room = 0;
 
   constructor(nowMs: () => number = Date.now) {
@@ -36,7 +39,7 @@ export class IdSource {
       this.#last = (BigInt(nowMs) << RANDOM_BITS) | random;
       this.#room = Number(RANDOM_MAX - random) + 1;
     } else {
-      // If all random bits overflow, the milliseconds go up by one. The ids still ascend.
+      // If the random bits overflow, they carry into the milliseconds, so the ids still ascend.
       this.#last += 1n;
       this.#room -= 1;
       if (this.#room === 0) this.#lastMs += 1;
@@ -58,22 +61,26 @@ export class IdSource {
 
 const source = new IdSource();
 
-/** Gives a new id for a transfer. */
+/** Returns a new unique id for a transfer. Ids ascend with time. */
 export function id(): bigint {
   return source.next();
 }
 
-/** The highest value belongs to the ledger itself, and the next one to spread accounts. */
+/**
+ * The highest customer number (party) in the high 64 bits of an account id. 2^64-1 is reserved for
+ * the ledger itself, and 2^64-2 for spread (sharded) accounts.
+ */
 const PARTY_MAX = 2n ** 64n - 3n;
 const SPREAD_PARTY = 2n ** 64n - 2n;
 const LOW_MAX = 2n ** 64n - 1n;
 
 /**
- * Gives a new id for an account.
+ * Returns a new id for an account.
  *
- * Accounts of one party live in one unit, where transfers between them are cheapest. A party is a
- * customer, a number from 1 to 2^64-3 in the high half of the id. Without a party the account gets
- * a random unit, while ids in order of time would put all accounts of a moment into the same one.
+ * A party is a customer: a number from 1 to 2^64-3 that becomes the high half of the id. Accounts
+ * of one party live in one unit, where transfers between them are cheapest. Without a party the
+ * account gets a random unit, whereas time-ordered ids would put all accounts of a moment into the
+ * same unit.
  */
 export function accountId(party: bigint = newParty()): bigint {
   if (typeof party !== 'bigint' || party < 1n || party > PARTY_MAX) {
@@ -83,8 +90,9 @@ export function accountId(party: bigint = newParty()): bigint {
 }
 
 /**
- * Gives an id for an account with the flag `spread`, which the ledger recognises by its id. Choose
- * a `number` from 0 to 2^64-1, so that all programs of a bank know its few accounts of this kind.
+ * Returns the id for a spread account, which has the flag `spread` and a part in every unit. The
+ * ledger recognises such accounts by their ids. `number` is your own choice from 0 to 2^64-1, so
+ * that all your programs can derive the same id.
  */
 export function spreadAccountId(number: bigint): bigint {
   if (typeof number !== 'bigint' || number < 0n || number > LOW_MAX) {
@@ -97,12 +105,15 @@ export function newParty(): bigint {
   return (randomBytes(8).readBigUInt64BE() % PARTY_MAX) + 1n;
 }
 
-/** Writes an id as the command does: below 2^64 in decimal, and otherwise in hex after 0x. */
+/**
+ * Formats an id as the `evenkeel` command does: in decimal below 2^64, and otherwise in hex with
+ * 0x.
+ */
 export function formatId(id: bigint): string {
   return id < 2n ** 64n ? `${id}` : `0x${id.toString(16)}`;
 }
 
-/** Reads an id in decimal, or in hex after 0x. */
+/** Parses an id in decimal, or in hex with 0x. Throws `invalid_argument` for anything else. */
 export function parseId(text: string): bigint {
   const isNumber = typeof text === 'string' && /^(\d+|0x[0-9a-f]+)$/i.test(text);
   const id = isNumber ? BigInt(text) : -1n;

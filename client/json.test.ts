@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { jsonReplacer, toJson } from './json.ts';
 
-it('writes what the client gives as texts that lose nothing', () => {
+it('writes results as strings that lose nothing', () => {
   const result = {
     id: 7n,
     debitAccountId: 2n ** 100n,
@@ -24,7 +24,7 @@ it('writes what the client gives as texts that lose nothing', () => {
   });
 });
 
-it('gives a copy that needs no replacer', () => {
+it('returns a copy that needs no replacer', () => {
   const copy: { amount: string; code: number }[] = toJson([{ amount: 1250n, code: 1 }]);
   expect(JSON.stringify(copy)).toBe('[{"amount":"1250","code":1}]');
 });

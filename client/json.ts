@@ -1,16 +1,16 @@
 import { formatId } from './id.ts';
 
 /**
- * Lets `JSON.stringify(result, jsonReplacer)` write what this client gives. Amounts, balances and
- * times become decimal texts, however small they are, because JSON's numbers are rounded by most
- * readers. Ids become texts that `parseId` reads, and bytes such as a cursor base64.
+ * A replacer for this client's results: `JSON.stringify(result, jsonReplacer)`. Amounts, balances
+ * and timestamps become decimal strings, however small, because most JSON parsers round large
+ * numbers. Ids become strings that `parseId` reads, and bytes such as a cursor become base64.
  */
 export function jsonReplacer(
   this: Readonly<Record<string, unknown>>,
   key: string,
   value: unknown,
 ): unknown {
-  // A Buffer has written itself in a form of its own before `value` gets here.
+  // `value` is already the result of `toJSON`, which a Buffer has, so read the original.
   const given = this[key];
   if (given instanceof Uint8Array) return Buffer.from(given).toString('base64');
   if (typeof value !== 'bigint') return value;
@@ -18,15 +18,15 @@ export function jsonReplacer(
 }
 
 /**
- * Gives a copy of a result with the texts of `jsonReplacer`, for code that calls `JSON.stringify`
- * by itself: `Response.json(toJson(account))`.
+ * Returns a JSON-safe copy of a result, converted as by `jsonReplacer`, for code that calls
+ * `JSON.stringify` itself: `Response.json(toJson(account))`.
  */
 export function toJson<T extends object>(result: T): Json<T> {
   // Results have no `toJSON`, because that would hide their bigints from a program's own replacer.
   return JSON.parse(JSON.stringify(result, jsonReplacer));
 }
 
-/** A result with texts in place of its bigints and bytes. */
+/** The type that `toJson` returns: `T` with strings in place of bigints and bytes. */
 export type Json<T> = T extends bigint | Uint8Array
   ? string
   : T extends object

@@ -1,66 +1,84 @@
-/** A commit outlives the loss of any one zone, or of any one city. */
+/** The failure that a commit survives: the loss of any one zone, or of any one city (region). */
 export type Survives = 'zone' | 'city';
 
-/** The bucket that decides between two cities, and what the answering server has last read from it. */
+/**
+ * The state of the arbiter, as the answering server last read it. The arbiter is a storage bucket
+ * that serves as tie-breaker between two cities.
+ */
 export interface ArbiterStatus {
   readonly url: string;
-  /** This city may go on alone. */
+  /** The city (region) that may continue alone when the two cities lose contact. */
   readonly city: string;
   /** True while the arbiter is being dropped, or replaced by another. */
   readonly isChanging: boolean;
-  /** The newest record says `both`, `alone` or `promoted`. This is empty if none was read. */
+  /**
+   * The decision in the bucket's newest record: `both` (commits need both cities), `alone` or
+   * `promoted`. Empty if no record was read.
+   */
   readonly state: string;
-  /** The number of that record, and the far server that it names. */
+  /** The number of the bucket's newest record. */
   readonly record: number;
+  /** The server in the remote city that the bucket's newest record names. */
   readonly farServerId: number;
-  /** Says why the last request to the bucket failed. It is empty if that did not. */
+  /** Why the last request to the bucket failed. Empty if it succeeded. */
   readonly problem: string;
-  /** The answering server has heard no other one for so long. */
+  /** How long the answering server has heard from no other server. */
   readonly aloneMs: number;
 }
 
-/** A zone is a data centre. */
+/** The parameters of a new zone: servers that may fail together, usually one data centre. */
 export interface NewZone {
-  /** The name has up to 32 of a-z, 0-9 and -, and begins with a letter. */
+  /** Up to 32 characters of a-z, 0-9 and -, beginning with a letter. */
   readonly name: string;
-  /** Zones of one city are near each other. */
+  /** The zone's region. Zones of one city are near each other. */
   readonly city: string;
-  /** The zone leads units by this weight, 0 .. 100. With 0 it leads only when it must. */
+  /**
+   * The zone's share of the unit leaders, relative to other zones, 0 to 100. With 0 it leads only
+   * if no other zone can.
+   */
   readonly leaderWeight: number;
 }
 
-/** What is left out stays as it is. */
+/** The changes for `setZone`. Omitted fields stay unchanged. */
 export interface ZoneSettings {
-  /** Only a zone without servers may get another city. */
+  /** The zone's new region. It can change only while the zone has no servers. */
   readonly city?: string | undefined;
   readonly leaderWeight?: number | undefined;
 }
 
-/** The servers that hold a unit, in addition to those with a full replica (`keepers`). */
+/**
+ * The servers that hold a unit's replicas, in addition to the full replicas (`keepers`), which hold
+ * every unit.
+ */
 export interface Placement {
-  /** The first is the preferred leader. A removed server stays listed until it is replaced. */
+  /**
+   * The ids of the servers, preferred leader first. A removed server stays listed until it is
+   * replaced.
+   */
   readonly servers: readonly number[];
-  /** All replicas must be in these zones. The list is empty if any zone will do. */
+  /** The zones that the replicas are restricted to. Empty if any zone is allowed. */
   readonly zones: readonly string[];
-  /** While a replica moves, these are the servers from before the move. */
+  /** While a replica is moving: the unit's servers before the move. */
   readonly before: readonly number[];
   /**
-   * The unit is moving to these servers, one replica at a time. The list is empty if no further
-   * move is due.
+   * The servers that the unit is moving to, one replica at a time. Empty if no further move is
+   * planned.
    */
   readonly goal: readonly number[];
 }
 
 export interface LayoutPlan {
-  /** Units that stay as they are, or as was decided before, are left out. */
+  /**
+   * The new moves of replicas. Units that stay, or whose move was decided earlier, are left out.
+   */
   readonly moves: readonly UnitMove[];
-  /** These servers hold every unit. */
+  /** The full replicas: servers that hold every unit. */
   readonly keepers: readonly number[];
 }
 
 export interface UnitMove {
   readonly unitId: number;
-  /** The list is empty if the unit is on all servers. */
+  /** The servers that hold the unit before the move. Empty if it is on all servers. */
   readonly fromServerIds: readonly number[];
   readonly toServerIds: readonly number[];
 }

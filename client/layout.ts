@@ -50,7 +50,7 @@ export function encodeKeepers(ids: readonly number[]): Buffer {
   return encodeRequest(SetKeepersRequestSchema, { ids, none: ids.length === 0 });
 }
 
-/** The answers of MoveUnit, PlaceUnit and BalanceUnits have the same field. */
+/** Decodes the response of MoveUnit, PlaceUnit or BalanceUnits, which are alike on the wire. */
 export function decodePlan(response: Buffer): LayoutPlan {
   return plain(fromBinary(BalanceUnitsResponseSchema, response)).plan ?? { moves: [], keepers: [] };
 }

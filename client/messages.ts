@@ -1,3 +1,5 @@
+// Schema-driven encoding and decoding, for the messages whose speed doesn't matter.
+
 import {
   create,
   type DescEnum,
@@ -10,7 +12,7 @@ import { bigintOf, refuse, text, u32Of } from './encode.ts';
 import { ClientError } from './error.ts';
 import { checkedObject } from './options.ts';
 
-/** The client has shorter names for these fields of the .proto files. */
+/** Maps field names of the .proto files to the shorter names in the client's API. */
 const NAMES: Readonly<Record<string, string>> = {
   afterTimestamp: 'after',
   fromTimestamp: 'from',
@@ -19,12 +21,16 @@ const NAMES: Readonly<Record<string, string>> = {
   toTimestamp: 'to',
   unitId: 'unit',
 };
-/** These fields give a server its own bytes back. In all others bytes are a number. */
+/**
+ * The `bytes` fields that hold a server's opaque token. All other `bytes` fields hold a 128-bit
+ * number.
+ */
 const OPAQUE = ['cursor', 'pageToken'];
 
 /**
- * Writes a request of the values that have the names of its fields. It refuses values that a field
- * can't hold. `undefined` is left out, and refused where the value is `needed`.
+ * Encodes the request `schema` from the matching properties of `values`. Throws `invalid_argument`
+ * for a value that its field can't hold. `undefined` is omitted, or refused if the field is in
+ * `needed`.
  */
 export function encodeRequest(
   schema: DescMessage,
@@ -57,6 +63,7 @@ function fieldsOf(
   return fields;
 }
 
+/** Validates a scalar or enum value, and converts it to the form that the codec takes. */
 export function checked(field: DescField, value: unknown, name: string): unknown {
   if (field.enum !== undefined) return numberOf(field.enum, value, name);
   switch (field.scalar) {
@@ -74,9 +81,12 @@ export function checked(field: DescField, value: unknown, name: string): unknown
   }
 }
 
-/** Refuses unknown names: without its condition a query would give what it was to leave out. */
+/**
+ * Returns the number of an enum value from its lower-case name. Unknown names are refused, because
+ * a query that dropped the filter would return too much.
+ */
 function numberOf({ values }: DescEnum, name: unknown, field: string): number {
-  // The first value of an enum means that nothing is asked for.
+  // The first value of an enum is "unspecified", which callers can't name.
   const known = values.slice(1).map(({ localName }) => localName.toLowerCase());
   const at = known.indexOf(name as string);
   if (at >= 0) return values[at + 1]!.number;
@@ -89,7 +99,10 @@ function bytesOf(value: bigint): Uint8Array {
   return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
 }
 
-/** Programs get counts as numbers, sums as bigint, and no properties that the codec adds. */
+/**
+ * The result type of `toApi`: 64-bit integers become numbers, big-endian `bytes` become bigints,
+ * and the codec's `$` properties are removed.
+ */
 export type Plain<T> = T extends number
   ? T
   : T extends bigint

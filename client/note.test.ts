@@ -12,7 +12,7 @@ const LARGE = {
   valueDay: '2024-02-29',
 };
 
-it('reads back the notes that it writes, among plain transfers', () => {
+it('reads back the notes that it writes, among transfers without notes', () => {
   const notes = [
     undefined,
     { reference: '=1+1', text: '\ufeff<script>', partyName: '张三', partyAccount: 'DE02' },
@@ -66,7 +66,7 @@ function messageLengths(hasNotes: readonly boolean[], bundlesNotes: boolean): nu
   return lengths;
 }
 
-it('bundles noted transfers within the size of a message, but not for a server that lacks notes', () => {
+it('coalesces transfers with notes up to the message size, but not for a server that lacks notes', () => {
   const fit = messageLengths(Array(1_500).fill(true), true).map((length) => length < 1 << 20);
   expect(fit).toEqual([true, true, true]);
   const mixed = [false, false, true, true, false];

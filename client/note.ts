@@ -10,31 +10,40 @@ import {
 } from '../proto/note.ts';
 
 /**
- * Says what a transfer was for. It is booked with the transfer and never changes, but it can be
- * erased. Its texts have at most 1,024 bytes of UTF-8 together, and no line breaks or control
- * characters. An empty text is the same as none, and so is an empty note.
+ * Remittance data, which says what a transfer was for. It is booked with the transfer and never
+ * changes, but it can be erased. Its texts have at most 1,024 bytes of UTF-8 together, and no line
+ * breaks or control characters. An empty text is the same as none, and so is an empty note.
  */
 export interface Note {
-  /** At most 35 characters, such as the number of an invoice. `queryTransfers` can search for it. */
+  /**
+   * A reference of at most 35 characters, such as an invoice number. `queryTransfers` can search
+   * for it.
+   */
   readonly reference?: string | undefined;
-  /** At most 140 characters. */
+  /** Free text, at most 140 characters. */
   readonly text?: string | undefined;
-  /** The name of the other party, at most 140 characters. */
+  /** The counterparty's name, at most 140 characters. */
   readonly partyName?: string | undefined;
-  /** The IBAN or account number of the other party, at most 34 characters. A longer one loses its spaces. */
+  /**
+   * The counterparty's IBAN or account number, at most 34 characters. If it is longer, its spaces
+   * are removed first.
+   */
   readonly partyAccount?: string | undefined;
-  /** At most 8 pairs. */
+  /** Your own key-value pairs, at most 8. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
-  /** A date such as `2026-01-31`. It is a label, which affects no balance. */
+  /** The value date, such as `2026-01-31`. It is only a label, and affects no balance. */
   readonly valueDay?: string | undefined;
-  /** Only the ledger sets this. Nothing but `valueDay` is left of an erased note. */
+  /** True if the note was erased, which leaves only `valueDay`. Only the ledger sets this. */
   readonly erased?: boolean | undefined;
-  /** Only the ledger sets this. The note, or the hold whose note this would be, is only in the backup. */
+  /**
+   * True if the note, or the pending transfer that it would be inherited from, was archived and is
+   * only in the backup. Only the ledger sets this.
+   */
   readonly archived?: boolean | undefined;
 }
 
 export interface NoteProblem {
-  /** The field of `Note`, or '' for the note as a whole. */
+  /** The invalid field of `Note`, or '' for the note as a whole. */
   readonly field: string;
   /** What is wrong, and what to do. It never quotes the note. */
   readonly text: string;
@@ -43,13 +52,14 @@ export interface NoteProblem {
 export interface EraseNoteResult {
   readonly id: bigint;
   /**
-   * The id of a loan order stands for all copies of its note, and a post or void without a note for
-   * its hold. With `archived` the servers keep no note in the caller's ledgers, but the backup may.
+   * What became of the transfer's note. The id of a loan order covers all transfers that repeat its
+   * note, and the id of a post or void without a note covers its pending transfer. `archived`: the
+   * servers have no such note in the caller's ledgers, but the backup may.
    */
   readonly status: 'erased' | 'already_erased' | 'no_note' | 'not_found' | 'archived';
 }
 
-/** The texts are fields 1 to 4 of the message, in this order. */
+/** The text fields of a transfer note, in the order of their protobuf field numbers 1 to 4. */
 export const NOTE_TEXTS = ['reference', 'text', 'partyName', 'partyAccount'] as const;
 const FIELDS: readonly string[] = [...NOTE_TEXTS, 'metadata', 'valueDay', 'erased', 'archived'];
 const ERASURES = [
@@ -63,7 +73,10 @@ const ERASURES = [
 const PRINTABLE_ASCII = /^[ -~]*$/;
 const DATE = /^\d{4}-\d\d-\d\d$/;
 
-/** Gives the reason why a server would refuse the note, or null if it would not. */
+/**
+ * Validates a transfer note. Returns the reason why a server would refuse it, or null if it is
+ * valid.
+ */
 export function noteProblem(note: Note): NoteProblem | null {
   if (!isRecord(note)) return { field: '', text: 'must be an object' };
   for (const field in note) {
@@ -127,7 +140,7 @@ function textProblem(text: unknown, max: number): string | null {
   return count > max ? NoteRefusal.characters(count, max) : null;
 }
 
-/** The result has only the fields that are set. */
+/** Decodes a Note message that ends at `end`. The result has only the fields that are set. */
 export function decodeNote(reader: BinaryReader, end: number): Note {
   const note: { -readonly [Field in keyof Note]: Note[Field] } = {};
   const pairs: string[][] = [];
@@ -156,7 +169,9 @@ function decodePair(reader: BinaryReader): string[] {
   return pair;
 }
 
-/** The reader's own decoder drops a byte order mark at the beginning. */
+/**
+ * A UTF-8 decoder that keeps a leading byte order mark, which the protobuf reader's own would drop.
+ */
 const UTF_8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
 function textOf(reader: BinaryReader): string {

@@ -4,7 +4,7 @@ import { checkCallOptions } from './options.ts';
 
 const ADDRESSES = ['127.0.0.1:7401'];
 
-/** Gives the error of the constructor, or null if it accepts the options. */
+/** Returns the error of the constructor, or null if it accepts the options. */
 function refusalOf(options: object): string | null {
   try {
     new EvenkeelClient({ addresses: ADDRESSES, ...options }).close();
@@ -31,7 +31,7 @@ describe('the constructor', () => {
     ['999.1.1.1:7401'],
     [''],
     [undefined],
-  ])('refuses the address %j, wherever it stands in the list', (address) => {
+  ])('refuses the address %j, at any position in the list', (address) => {
     expect(refusalOf({ addresses: [...ADDRESSES, address] })).toMatch(
       /^\[invalid_argument\] addresses\[1\]: '.*' is not host:port/,
     );
@@ -68,7 +68,7 @@ describe('the constructor', () => {
     for (const value of right) expect(refusalOf({ [name]: value })).toBe(null);
   });
 
-  it('warns once of a name with another case or unit, and lets other names be', () => {
+  it('warns once about a name with another case or unit, and ignores other unknown names', () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     for (const [name, meant] of [

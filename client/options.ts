@@ -7,13 +7,15 @@ export interface ClientOptions<Address = string> {
    * The servers as host:port, nearest first. Any server accepts any request, and the client fails
    * over to the next when one is down.
    *
-   * An element may be a group of equally near servers, as in `[[a, b, c], far]`. Its healthy members
-   * take batches in turn, and the client goes farther only while all of them fail.
+   * An element may be a group of equally near servers, as in `[[a, b, c], far]`. Batches go to its
+   * healthy members in round-robin order, and the client uses farther servers only while all
+   * members fail.
    */
   readonly addresses: readonly Address[];
   /**
-   * The id of the cluster, in 32 hex digits. Servers of any other cluster refuse this client, unless
-   * theirs has succeeded that one by a promotion. @default the cluster that answers first
+   * The id of the cluster, in 32 hex digits. Servers of any other cluster refuse this client,
+   * unless theirs is its successor after a disaster promotion. @default the cluster that answers
+   * first
    */
   readonly clusterId?: string | undefined;
   /** How long a request is retried, in milliseconds: 0 or more, or Infinity. @default 60_000 */
@@ -40,67 +42,75 @@ export interface ClientOptions<Address = string> {
    */
   readonly maxInFlight?: number;
   /**
-   * Sends the `transfer` calls of one iteration of the event loop as one batch, if the server
+   * Coalesces the `transfer` calls of one event-loop iteration into one message, if the server
    * supports it. With false, each has its own message, as with generated clients, which is slower.
    * @default true
    */
   readonly bundles?: boolean;
   /**
-   * Called when a server fails, when another one has taken over, and after a promotion.
-   * If it throws, the client emits
-   * a warning and continues. @default none
+   * Called when a server fails or connects, after a failover, and when a successor cluster takes
+   * over. If it throws, the client emits a warning and continues. @default none
    */
   readonly onEvent?: ((event: ClientEvent) => unknown) | undefined;
-  /** With this the client speaks TLS 1.3, and never plaintext. @default plaintext */
+  /** If set, the client uses TLS 1.3, and never plaintext. @default plaintext */
   readonly tls?: TlsOptions | undefined;
   /**
-   * A JWT that names the caller, or a function that gives one. It needs `tls`.
+   * A JWT that names the caller, or a function that returns one. It needs `tls`.
    *
-   * The function is called before the first request, and again when a server refuses its token, as
-   * after it has expired. Requests and watches then go on with the new one, or reject with
-   * `unauthenticated` if that is refused too. While the function fails, they wait as they do for a
-   * server. @default the certificate names the caller
+   * The function is called before the first request, and again when a server refuses the token, for
+   * example because it has expired. Requests and watches then continue with the new token, or
+   * reject with `unauthenticated` if that is refused too. While the function fails, they wait as
+   * they do for an unreachable server. @default the certificate names the caller
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
-   * Gives the W3C `traceparent` of the code that is calling the client, if it has one. Servers log
-   * it with a slow request, also for a transfer in a batch. @default none
+   * Returns the W3C `traceparent` of the code that is calling the client, if it has one. Servers
+   * log it with a slow request, also for a transfer in a batch. @default none
    */
   readonly traceparent?: (() => string | undefined) | undefined;
 }
 
 /**
- * Certificates and keys are PEM. Files are read for each new connection, so renewed ones need no
- * restart. While they are unusable, for example half written, the client keeps the last valid ones.
+ * TLS settings. Certificates and keys are PEM. Files are read for each new connection, so renewed
+ * ones need no restart. While they are unusable, for example half written, the client keeps the
+ * last valid ones.
  */
 export interface TlsOptions {
-  /** The CAs that sign servers. @default the public CAs that Node trusts */
+  /**
+   * The file with the CAs that sign the servers' certificates. @default the public CAs that Node
+   * trusts
+   */
   readonly caFile?: string | undefined;
-  /** The client's certificate, with its chain behind it. @default none, for use with `token` */
+  /**
+   * The file with the client's certificate, followed by its chain. @default none, for use with
+   * `token`
+   */
   readonly certFile?: string | undefined;
-  /** The key of that certificate, without a passphrase. */
+  /** The file with the private key of the client's certificate, without a passphrase. */
   readonly keyFile?: string | undefined;
-  /** The content itself, in place of `caFile`. */
+  /** The CA certificates as PEM, in place of `caFile`. */
   readonly ca?: string | Uint8Array | undefined;
-  /** The content itself, in place of `certFile`. */
+  /** The client's certificate and chain as PEM, in place of `certFile`. */
   readonly cert?: string | Uint8Array | undefined;
-  /** The content itself, in place of `keyFile`. */
+  /** The client's private key as PEM, in place of `keyFile`. */
   readonly key?: string | Uint8Array | undefined;
-  /** Each server's certificate must bear this name. @default the host or IP address dialled */
+  /**
+   * The name that each server's certificate must contain. @default the host or IP address dialled
+   */
   readonly serverName?: string | undefined;
 }
 
 export interface CloseOptions {
   /**
-   * Requests under way may take this many milliseconds, from 0 on. With Infinity each may take
-   * until its own time is over.
+   * How long to wait for requests in flight, in milliseconds from 0. With Infinity, each request
+   * may run until its own timeout.
    */
   readonly waitMs: number;
 }
 
 /** The options of a single call. */
 export interface CallOptions {
-  /** Called each time that the request is sent. After the first time it is a retry. */
+  /** Called each time the request is sent. Every call after the first means a retry. */
   readonly onSent?: () => void;
   /**
    * Aborting this signal ends the call. It then rejects with `aborted`, or with `outcome_unknown`
@@ -108,11 +118,11 @@ export interface CallOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * The call is given up after this many milliseconds, from 1 to 2^31-1, and at the latest after
-   * the client's `retryWindowMs`. It then rejects as it does after that window: with
-   * `outcome_unknown` if it may be booked, and otherwise mostly with `unavailable`.
+   * The call's timeout in milliseconds, from 1 to 2^31-1. The client's `retryWindowMs` applies if
+   * it is shorter. On timeout the call rejects with `outcome_unknown` if it may be booked, and
+   * otherwise mostly with `unavailable`.
    *
-   * Where one call reads many pages or events, this is the time without any answer.
+   * For a call that reads many pages or events, this limits the time without any response.
    * @default `retryWindowMs`
    */
   readonly timeoutMs?: number | undefined;
@@ -120,13 +130,13 @@ export interface CallOptions {
 
 export interface ReadOptions extends CallOptions {
   /**
-   * The answer has only whole transfers and chains, also if they lie in several units.
-   * @default false
+   * Reads a consistent snapshot, which contains each transfer and each chain of linked transfers
+   * wholly or not at all, even if it spans units. @default false
    */
   readonly consistent?: boolean | undefined;
 }
 
-/** Node's timers fire at once if they are given a longer time. */
+/** The longest delay that Node's timers support. With a longer one they fire at once. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token' | 'clusterId' | 'traceparent'> & {
@@ -139,8 +149,8 @@ export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token' | 'clusterId' |
 export type GroupedOptions = ClientOptions<string | readonly string[]>;
 
 /**
- * Adds the defaults. Throws `invalid_argument` for options that would fail only later, when nobody
- * looks.
+ * Validates a client's options and adds the defaults. Throws `invalid_argument` for values that
+ * would otherwise fail later, in the background.
  */
 export function checkedOptions(options: GroupedOptions): CheckedOptions {
   const checked: CheckedOptions = {
@@ -170,8 +180,9 @@ const warned = new Set<string>();
 const CALL_OPTIONS = ['onSent', 'signal', 'timeoutMs', 'balances', 'acceptRisk', 'consistent'];
 
 /**
- * Warns once of a name that differs from a known one only by its case or its unit, such as
- * `timeout`, and so does nothing. It is not refused: programs may pass their whole configuration.
+ * Warns once about an option whose name differs from a known one only in case or an `Ms` suffix,
+ * such as `timeout`, and so has no effect. It is not refused, because programs may pass their whole
+ * configuration.
  */
 function warnOfMisspelt(options: object, known: readonly string[]): void {
   for (const name in options) {
@@ -187,9 +198,9 @@ function bare(name: string): string {
   return name.toLowerCase().replace(/ms$/, '');
 }
 
-/** Throws `invalid_argument` for options of a call that are not valid. */
+/** Throws `invalid_argument` if a call's options are not valid. */
 export function checkCallOptions(options: CallOptions): void {
-  // The first release took any number for no options, such as the index that `map` passes.
+  // Release 0.1.0 treats a number as no options, such as the index that `map` passes.
   if (typeof options === 'number') return;
   const { signal, timeoutMs, onSent } = checkedObject('options', options);
   warnOfMisspelt(options, CALL_OPTIONS);
@@ -200,12 +211,15 @@ export function checkCallOptions(options: CallOptions): void {
   }
 }
 
-/** Throws `invalid_argument` if the option is neither true nor false. */
+/**
+ * Returns the `consistent` option, false by default. Throws `invalid_argument` if it is not a
+ * boolean.
+ */
 export function isConsistent(options: ReadOptions): boolean {
   return checkedSwitch('consistent', options.consistent ?? false);
 }
 
-/** Throws `invalid_argument` for null and for whatever else has no fields to read. */
+/** Returns `value` if it is a non-null object, and otherwise throws `invalid_argument`. */
 export function checkedObject<Value extends object>(name: string, value: Value): Value {
   if (typeof value === 'object' && value !== null) return value;
   throw new ClientError('invalid_argument', `${name}: ${String(value)}, must be an object`);

@@ -27,7 +27,7 @@ async function connect(
   return { server, client };
 }
 
-/** Refuses this many calls, as a server does that has too much to do. */
+/** Refuses a number of calls, as an overloaded server does. */
 function refuse(server: FakeServer, times: number): void {
   const { CreateTransfers } = server.unary;
   const metadata = nothingDone('overloaded');
@@ -41,7 +41,7 @@ function refuse(server: FakeServer, times: number): void {
   };
 }
 
-it('asks again after the time that the server names', async () => {
+it('retries after the delay that the server requests', async () => {
   const { server, client } = await connect({});
   refuse(server, 3);
   expect((await client.createTransfers([transfer(1n)]))[0]!.status).toBe('created');
@@ -54,7 +54,7 @@ function withoutJitter(): void {
   onTestFinished(() => random.mockRestore());
 }
 
-it('says overloaded, for nothing was begun, when its time is over', async () => {
+it('reports overloaded at the deadline, because nothing was begun', async () => {
   withoutJitter();
   const { server, client } = await connect({ retryWindowMs: 250 });
   refuse(server, Number.POSITIVE_INFINITY);
@@ -87,7 +87,7 @@ it('still retries within a short timeout', async () => {
   expect(result!.status).toBe('created');
 });
 
-it('never sends a transfer that has waited for its turn until its time was over', async () => {
+it('never sends a transfer that stayed queued until its deadline', async () => {
   const { server, client } = await connect({ retryWindowMs: 300, maxInFlight: 1 });
   await client.transfer(transfer(1n));
   server.silent = true;
@@ -100,7 +100,7 @@ it('never sends a transfer that has waited for its turn until its time was over'
   expect([...server.books.booked.keys()]).toEqual([1n, 2n]);
 });
 
-it('gives a turn back that a function of the caller has ended', async () => {
+it('releases the slot of a call whose onSent throws', async () => {
   const { client } = await connect({ retryWindowMs: 500 });
   const onSent = () => {
     throw new Error('of the caller');
@@ -126,7 +126,7 @@ it('waits with further calls while answers are late, and closes without them', a
   expect(server.received).toBeLessThan(200);
 });
 
-it('leaves a busy member of a group its turns', async () => {
+it('keeps a busy member of a group in the rotation', async () => {
   const members = [(await connect({})).server, (await connect({})).server];
   const client = new EvenkeelClient({ addresses: [members.map(({ address }) => address)] });
   onTestFinished(() => client.close());

@@ -1,43 +1,62 @@
 import { ANY_CLUSTER, ClusterHeader } from '../proto/trailers.ts';
 import type { Headers } from './connection/call-end.ts';
 
+/**
+ * A switch to the successor cluster after a disaster promotion. Writes that were acknowledged with
+ * a timestamp of `resendFrom` or later must be sent again.
+ */
 export interface Succession {
   readonly clusterId: string;
   readonly formerClusterId: string;
   readonly resendFrom: bigint;
 }
 
-/** The one cluster that a client talks to. It changes only to its successor. */
+/**
+ * Pins a client to one cluster id, because a retry that reached another cluster would be booked
+ * twice. The id changes only to that of a successor cluster, after a disaster promotion.
+ */
 export class OwnCluster {
   #id: string | null;
-  /** This is null until a server of the cluster has told. */
+  /**
+   * Whether the pinned cluster was founded by a disaster promotion. Null until one of its servers
+   * has responded.
+   */
   #isSuccessor: boolean | null = null;
 
   constructor(id: string | undefined) {
     this.#id = id ?? null;
   }
 
-  /** Every call names this, and a server of another cluster refuses it. */
+  /**
+   * The cluster id to send with every call, so that servers of other clusters refuse it. `any`
+   * while the id is unknown.
+   */
   get header(): string {
     return this.#id ?? ANY_CLUSTER;
   }
 
   /**
-   * True if a new connection must ask for the server's cluster before it carries a request. A first
-   * request that went unanswered could else be sent again to another cluster, and a former server of
-   * an older release would take any request.
+   * Whether a new connection must learn the server's cluster before it carries a request. Otherwise
+   * an unanswered first request could be retried at another cluster, or reach a predecessor
+   * cluster's server whose old release accepts any request.
    */
   get mustAsk(): boolean {
     return this.#isSuccessor !== false;
   }
 
-  /** Gives the reason to avoid a server that is too old to name its cluster, or null. */
+  /**
+   * Why a server that is too old to report its cluster id must be avoided, or null if it may be
+   * used.
+   */
   get refusalOfNameless(): string | null {
     if (this.#isSuccessor !== true) return null;
     return `other_cluster: this server's release is too old to belong to cluster ${this.#id}, which a promotion has founded; stop the server if it is a former one`;
   }
 
-  /** Takes the headers of the answer to a call that has named `sent`. */
+  /**
+   * Learns the cluster id from the response headers of a call that carried the id `sent`. Returns
+   * the switch to a successor cluster if they announce one, and otherwise null.
+   */
   learn(sent: string, headers: Headers): Succession | null {
     const id = headers[ClusterHeader.cluster];
     if (typeof id !== 'string' || !/^[\w-]{1,64}$/.test(id)) return null;

@@ -3,15 +3,12 @@ import { checkedObject } from './options.ts';
 import type { Page, PageOptions } from './read-types.ts';
 
 /**
- * Pages have this many rows when a caller wants all: few enough to come soon, and enough to be
+ * The page size for iterating over all rows: small enough to arrive soon, and large enough to be
  * worth a request.
  */
 const PAGE_ROWS = 1_000;
 
-/**
- * Yields all rows of a read that has pages, or the first `limit` of the query. Each page is asked
- * for when it is needed.
- */
+/** Yields all rows of a paged read, or the query's first `limit`. Pages are fetched lazily. */
 export async function* allRows<Row>(
   query: { readonly limit?: number },
   ask: (options: PageOptions) => Promise<Page<Row>>,

@@ -45,7 +45,7 @@ const NAMES: Readonly<Record<string, string>> = {
 /** A request leaves these fields out if they are 0, because that means nothing. */
 const UNSET_IF_ZERO = ['from', 'to', 'limit'];
 
-/** Gives the query in the form in which protobufjs decodes it. */
+/** Returns the query in the form in which protobufjs decodes it. */
 function plain(query: object): object {
   return Object.fromEntries(
     Object.entries(query)
@@ -118,7 +118,7 @@ describe('requests that read', () => {
     );
   });
 
-  it('are refused without an account or a unit, which would be another one, and with a token that is none', async () => {
+  it('are refused without an account or a unit, or with an invalid token', async () => {
     const nothing = undefined as never;
     const client = new EvenkeelClient({ addresses: ['127.0.0.1:7401'] });
     const refusal = '[invalid_argument] accountId: undefined';

@@ -6,17 +6,19 @@ import type { EventBatch, WatchOptions } from './read-types.ts';
 import type { NewTransfer, TransferResult } from './types.ts';
 import { encodeWatch } from './watch.ts';
 
-/** A client needs an address, but this one never connects. */
+/** A dummy address. The base class needs one, but a relayed client never connects. */
 const NO_SERVER = ['relay.invalid:1'];
 
 /**
- * The client of code that runs inside a server. It hands each request to a function, once: retries,
- * timeouts and flow control are left to whoever called the server.
+ * A client for code that runs inside a server. It passes each request once to a function instead of
+ * the network. Retries, timeouts and flow control are left to the server's own caller.
  */
 export class RelayedClient extends EvenkeelClient {
   readonly #relay: Relay;
 
-  /** For `Ledger/WatchEvents` the relay gives the first message of the stream. */
+  /**
+   * `relay` runs each request. For `Ledger/WatchEvents` it must return the stream's first message.
+   */
   constructor(relay: Relay) {
     super({ addresses: NO_SERVER, [RELAY]: relay } as ClientOptions);
     this.#relay = relay;

@@ -10,7 +10,7 @@ function routeOf(addresses: readonly (string | string[])[]) {
   const down = new Set<string>();
   const probe = vi.fn((address: string) => Promise.resolve(!down.has(address)));
   const route = new Route(addresses, probe);
-  /** Lets time pass and the probes end, and gives the servers of the next six batches. */
+  /** Lets time pass and the probes end, and returns the servers of the next six batches. */
   const usedAfter = async (ms: number) => {
     vi.advanceTimersByTime(ms);
     route.member(false);
@@ -21,7 +21,7 @@ function routeOf(addresses: readonly (string | string[])[]) {
   return { route, down, probe, usedAfter };
 }
 
-it('stays with the server of a plain list that has answered, and probes none', async () => {
+it('stays with the server of a flat list that has answered, and probes none', async () => {
   const { route, probe, usedAfter } = routeOf(NEAR);
   expect(route.from()).toEqual(NEAR);
   route.rest('a');
@@ -36,7 +36,7 @@ it('starts clients at every member', () => {
   expect(new Set(firsts)).toEqual(new Set(NEAR));
 });
 
-it('rotates batches alone, and leaves farther groups in peace', async () => {
+it('rotates only batches, and does not probe farther groups', async () => {
   const { route, probe, usedAfter } = routeOf([NEAR, ['x', 'y']]);
   const home = route.member(false);
   expect(await usedAfter(0)).toBe('aabbcc');
@@ -64,7 +64,7 @@ it('leaves out a member for as long as it is not serving', async () => {
   expect(await usedAfter(1_000)).toBe('aabbcc');
 });
 
-it('lets a member rest longer each time that it passes the probe and fails calls', async () => {
+it('ejects a member for longer each time that it passes the probe and fails calls', async () => {
   const { route, usedAfter } = routeOf([NEAR]);
   await usedAfter(0);
   for (const seconds of [1, 2, 4, 8, 16, 32, 32]) {

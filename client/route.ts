@@ -1,10 +1,16 @@
 import { randomInt } from 'node:crypto';
 
-/** A member that has failed rests before it is probed. That doubles if it fails again soon. */
+/**
+ * How long a failed server is ejected before it is probed. The time doubles, up to EJECT_MS_MAX, if
+ * the server fails again within SOON_MS.
+ */
 const REST_MS_MIN = 1_000;
 const REST_MS_MAX = 32_000;
 const SOON_MS = 60_000;
-/** Healthy members are probed too, since callers may give up before a frozen one fails a try. */
+/**
+ * The interval between probes of a healthy server. Without them a frozen server might stay in use,
+ * because callers may give up before an attempt fails.
+ */
 const HEALTHY_PROBE_MS = 5_000;
 
 interface Member {
@@ -16,20 +22,28 @@ interface Member {
 }
 
 /**
- * Chooses the order in which a call tries the servers. Calls stay with the server that has answered
- * last, unless a group that is at least as near has healthy members. Only a probe makes a member
- * healthy, so no caller waits to find out whether it is back.
+ * Client-side load balancing and failover: chooses the order in which a call tries the servers.
+ *
+ * Calls stay with the server that answered last, unless an address group that is at least as near
+ * has healthy servers. Only a background probe marks a server healthy again, so no caller waits to
+ * find out whether it is back.
  */
 export class Route {
   readonly addresses: readonly string[];
-  /** Each is shuffled, so that clients differ. A lone address is a group without members. */
+  /**
+   * The address groups, nearest first. Each is shuffled, to spread clients over its servers. A
+   * single address is a group of one, whose health is not tracked.
+   */
   readonly #groups: readonly (readonly string[])[];
   readonly #members = new Map<string, Member>();
   readonly #probe: (address: string) => Promise<boolean>;
   #preferred: string;
   #batches = 0;
 
-  /** `probe` tells whether a server is serving, and never rejects. */
+  /**
+   * `addresses` are nearest first, with equally near servers in a nested list. `probe` resolves to
+   * whether a server is serving, and never rejects.
+   */
   constructor(
     addresses: readonly (string | readonly string[])[],
     probe: (address: string) => Promise<boolean>,
@@ -47,8 +61,9 @@ export class Route {
   }
 
   /**
-   * Gives the member at which a call begins, if a group is in use, and starts the probes that are
-   * due. Batches take turns. Other calls stay together, since some show one server's own view.
+   * Returns the server that a call should try first, or undefined if no group in reach has a
+   * healthy one. Also starts the probes that are due. Batches rotate round-robin. Other calls stay
+   * with one server, because some return that server's own view.
    */
   member(isBatch: boolean): string | undefined {
     if (this.#members.size === 0) return undefined;
@@ -59,7 +74,10 @@ export class Route {
     return healthy?.[isBatch ? this.#batches % healthy.length : 0];
   }
 
-  /** Gives all addresses: `first`, the rest of its group, and then the groups that follow. */
+  /**
+   * Returns all addresses in failover order: `first`, the rest of its group, and then the following
+   * groups.
+   */
   from(first = this.#preferred): readonly string[] {
     const at = this.#groupOf(first);
     const rank = (address: string) => (address === first ? 0 : this.#isHealthy(address) ? 1 : 2);
@@ -67,7 +85,10 @@ export class Route {
     return groups.flatMap((group) => group.toSorted((a, b) => rank(a) - rank(b)));
   }
 
-  /** Tells whether the client has moved. It has not within a group, or by a call that stayed behind. */
+  /**
+   * Records a response from `address`, and returns whether that is a failover to another group. It
+   * is ignored while a nearer group has a healthy server.
+   */
   answered(address: string): boolean {
     const group = this.#groupOf(address);
     if (this.#groups.slice(0, group).some((near) => near.some(this.#isHealthy))) return false;
@@ -76,7 +97,7 @@ export class Route {
     return isMove;
   }
 
-  /** Takes a member out of its group's turns. */
+  /** Takes a failed server out of its group's rotation, until a probe succeeds after a backoff. */
   rest(address: string): void {
     const member = this.#members.get(address);
     if (member?.isHealthy !== true) return;
@@ -98,7 +119,7 @@ export class Route {
     member.isProbed = true;
     const isServing = await this.#probe(address);
     member.isProbed = false;
-    // A failure during the probe counts for more.
+    // A failure that was recorded during the probe overrides the probe's result.
     if (performance.now() < member.probeAtMs) return;
     member.isHealthy = isServing;
     member.probeAtMs = performance.now() + (isServing ? HEALTHY_PROBE_MS : REST_MS_MIN);

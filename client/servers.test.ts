@@ -37,7 +37,7 @@ it.each([
     'createTransfers',
     (client: EvenkeelClient, id: number) => client.createTransfers([transfer(id)]),
   ],
-])('%s tells which server answers, and why another one does not', async (_, ask) => {
+])('%s reports which server answers, and why another one does not', async (_, ask) => {
   const books = new FakeBooks();
   const [first, second] = [await serve(books), await serve(books)];
   const events: ClientEvent[] = [];
@@ -56,7 +56,7 @@ it.each([
   ]);
 });
 
-it('tells once that nobody is there, and when a server is back', async () => {
+it('reports once that a server is down, and again when it is back', async () => {
   const server = await serve();
   server.kill();
   const kinds: string[] = [];
@@ -99,7 +99,7 @@ it('connects to the first server that answers', async () => {
   expect(server.received).toBe(1);
 });
 
-it('says soon what was tried when no server answers', async () => {
+it('quickly reports what was tried when no server answers', async () => {
   const mute = await rawServer(onTestFinished);
   const client = connect(['127.0.0.1:1', mute], { silenceTimeoutMs: 60 });
   await expect(client.connect()).rejects.toThrow(
@@ -107,7 +107,7 @@ it('says soon what was tried when no server answers', async () => {
   );
 });
 
-/** Gives a client that has a stream to each member of a group of three. */
+/** Returns a client that has a stream to each member of a group of three. */
 async function spread(options: Partial<ClientOptions> = {}) {
   const books = new FakeBooks();
   const members = [await serve(books), await serve(books), await serve(books)] as const;
@@ -137,7 +137,7 @@ async function spread(options: Partial<ClientOptions> = {}) {
   return { client, members, far, kinds, pay, payAtEach, received };
 }
 
-it('gives whole batches to the members of a group in turn, which is no move', async () => {
+it('sends whole batches to the members of a group round-robin, without a moved event', async () => {
   const { client, kinds, pay, received } = await spread();
   for (const length of [10, 20, 30]) await Promise.all(Array.from({ length }, pay));
   for (const id of [901, 902, 903]) await client.createTransfers([transfer(id)]);

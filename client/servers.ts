@@ -9,10 +9,12 @@ import { type CheckedOptions, TIMER_MS_MAX } from './options.ts';
 import { OwnCluster, type Succession } from './own-cluster.ts';
 import { Route } from './route.ts';
 
-/** Once every address has failed, the pause before a retry doubles between these bounds. */
+/** The first delay of the exponential backoff, which begins once every address has failed. */
 const DELAY_MS_MIN = 20;
 const DELAY_MS_MAX = 1_000;
-/** The pause that an overloaded server asks for doubles with each refusal, up to this. */
+/**
+ * The cap on the retry delay that an overloaded server requests, which doubles with each failure.
+ */
 const OVERLOADED_MS_MAX = 10_000;
 
 type ServersOptions = Pick<
@@ -20,14 +22,20 @@ type ServersOptions = Pick<
   'addresses' | 'silenceTimeoutMs' | 'stallTimeoutMs' | 'onEvent' | 'tls' | 'token' | 'clusterId'
 >;
 
-/** The servers that a client may ask, and its connections to them. */
+/**
+ * A client's connections to its servers, with their failure state and the policy for backoff and
+ * timeouts.
+ */
 export class Servers {
   readonly route: Route;
   readonly #connections = new Map<string, Connection>();
   #hasAnswer = false;
-  /** Servers that have not answered since their last failure, with its reason. */
+  /** The failure reason of each server that has not responded since it last failed, by address. */
   readonly #failing = new Map<string, string>();
-  /** Servers that did not prove who they are at the last attempt, or belong to another cluster. */
+  /**
+   * Servers that failed TLS verification at the last attempt or belong to another cluster, with the
+   * reason, by address.
+   */
   readonly #distrusted = new Map<string, Reason>();
   readonly #cluster: OwnCluster;
 
@@ -58,14 +66,15 @@ export class Servers {
     return this.route.addresses.length;
   }
 
-  /** Gives the reasons of all servers that have not answered since their last failure. */
+  /** The failure reasons of all servers that have not responded since they last failed. */
   get failures(): readonly string[] {
     return [...this.#failing.values()];
   }
 
   /**
-   * Gives the reason to give up after this many failures in a row, if each server was tried and
-   * none is trusted. One bad certificate is only a server that is away.
+   * Returns the reason to give up if every server is untrusted (bad certificate or wrong cluster)
+   * and the consecutive `failures` cover them all. Otherwise null: a single untrusted server only
+   * counts as unavailable.
    */
   distrust(failures: number): Reason | null {
     const isOfAll = this.route.addresses.every((address) => this.#distrusted.has(address));
@@ -73,22 +82,29 @@ export class Servers {
     return this.#distrusted.get(this.route.addresses[0]!)!;
   }
 
-  /** Another cluster at one address says more than the silence of the address that was tried last. */
+  /**
+   * Adds to a failure reason that some address belongs to another cluster, if one does. That helps
+   * the user more than a timeout at the last address tried.
+   */
   explained(reason: Reason): Reason {
     if (reason.nothingDone !== undefined && reason.nothingDone !== 'other_cluster') return reason;
     const all = [...this.#distrusted.values()];
     const foreign = all.find(({ nothingDone }) => nothingDone === 'other_cluster');
     if (foreign === undefined) return reason;
-    // The client's own cluster may only be away, so this is no final refusal.
+    // Drop `nothingDone`: the client's own cluster may only be down, so this refusal is not final.
     if (reason.text.includes('other_cluster')) return { text: reason.text };
     return { text: `${reason.text}; ${foreign.text}` };
   }
 
-  /** A token that one server has no key for is refused for good only once each has had a try. */
+  /**
+   * Whether to try another server after one had no key to verify the token. The refusal is final
+   * only once every server was tried.
+   */
   mayKnowKey({ isKeyUnknown }: CallEnd, failures: number): boolean {
     return isKeyUnknown === true && failures + 1 < this.count;
   }
 
+  /** Records a response from a server, and emits `moved` or `connected` if that is a change. */
   succeeded(address: string): void {
     this.#distrusted.delete(address);
     const isBack = this.#failing.delete(address);
@@ -100,7 +116,10 @@ export class Servers {
     this.#hasAnswer = true;
   }
 
-  /** Call this when a server has given no answer, whatever the reason. A busy one keeps its turns. */
+  /**
+   * Records that a server gave no response, whatever the reason. Unless it was only busy, it is
+   * taken out of the rotation.
+   */
   failed(address: string, reason: string, isBusy = false): void {
     if (!this.#failing.has(address)) tell(this.#onEvent, { kind: 'failed', address, reason });
     this.#failing.set(address, reason);
@@ -119,11 +138,11 @@ export class Servers {
   }
 
   /**
-   * Gives the time to wait before the next try. There is none while some servers were not asked
-   * yet. Then it grows, and is partly random, so that clients don't all come back at once.
+   * Returns the delay before the next attempt, after `failures` consecutive ones. It is 0 until
+   * every server was tried, and then an exponential backoff with jitter.
    *
-   * `afterMs` comes from a server that has too much to do. The others mostly have as well, so the
-   * wait is no shorter than that.
+   * `afterMs` is the delay that an overloaded server requested. The backoff then starts from it at
+   * once, because the other servers are usually overloaded too.
    */
   delayMs(failures: number, afterMs?: number): number {
     if (afterMs !== undefined) {
@@ -136,13 +155,19 @@ export class Servers {
     return delayMs * (0.5 + Math.random() / 2);
   }
 
-  /** The time-out grows with every round over all servers, because a slow server is not dead. */
+  /**
+   * Returns `baseMs`, doubled for each full round of failures over all servers, up to 16 times. A
+   * slow server is not dead.
+   */
   timeoutMs(baseMs: number, failures: number): number {
     const rounds = Math.min(Math.floor(failures / this.count), 4);
     return Math.min(baseMs * 2 ** rounds, TIMER_MS_MAX);
   }
 
-  /** Gives the open or opening connection to a server, after this many failures in a row. */
+  /**
+   * Returns the open or opening connection to a server, creating it if needed. The number of
+   * consecutive `failures` lengthens the connect timeout.
+   */
   connection(address: string, failures: number): Connection {
     const known = this.#connections.get(address);
     if (known !== undefined) return known;
@@ -172,7 +197,10 @@ export class Servers {
     this.#distrusted.set(address, { text: `${address}: ${text}`, nothingDone });
   }
 
-  /** Calls on other connections may be at the former cluster, whose answers count no longer. */
+  /**
+   * Switches to a successor cluster, and closes all connections except `kept`. They may lead to the
+   * predecessor cluster, whose responses must be ignored.
+   */
   #follow(succession: Succession, kept: Connection): void {
     tell(this.#onEvent, { kind: 'succeeded', address: kept.address, ...succession });
     for (const connection of [...this.#connections.values()]) {

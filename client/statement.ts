@@ -1,2 +1,2 @@
-// The bank may import only the client.
+// Re-exports the rules for account statements, because bank/ may import only from client/.
 export { isBanksOwn, isCustomers, isLimitId, roleOfParty } from '../proto/statement.ts';

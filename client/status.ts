@@ -3,18 +3,25 @@ import {
   TransferStatus as Transfer,
 } from '../proto/evenkeel/v1/ledger_pb.ts';
 
-/** A status of a newer release has no name here. Take it as a refusal. */
+/** A status that only a newer release knows, by its number. Treat it as a refusal. */
 type Unknown = `status_${number}`;
 type NameOf<Statuses> = Exclude<Lowercase<keyof Statuses & string>, 'unspecified'> | Unknown;
 
-/** A name such as `created` or `exists`. The manual's API reference describes each status. */
+/**
+ * The outcome of creating an account, such as `created` or `exists`. The manual's API reference
+ * describes each status.
+ */
 export type AccountStatus = NameOf<typeof Account>;
+/**
+ * The outcome of a transfer, such as `created`, `exists` or `exceeds_credits`. The manual's API
+ * reference describes each status.
+ */
 export type TransferStatus = NameOf<typeof Transfer>;
 
 const accountNames = namesOf(Account);
 const transferNames = namesOf(Transfer);
 
-/** `number` is unsigned. */
+/** Returns the name of an account status. `number` is its wire value as an unsigned integer. */
 export function accountStatus(number: number): AccountStatus {
   return accountNames.get(number) ?? `status_${number}`;
 }

@@ -3,23 +3,26 @@ import { HEADER_BYTES, writeHeader } from './connection/frames.ts';
 const BALANCES_TAG = 0x10;
 const ANY_ORDER_TAG = 0x18;
 const BUNDLE_TAG = 0x20;
-/** A message ends with at most two flags, each a tag and a 1. */
+/** The maximum size of the flags that end a message: 2 flags of 2 bytes. */
 const FLAGS_BYTES_MAX = 2 * 2;
 
-/** Servers take messages of 1.25 MiB, and only transfers with notes can fill so much. */
+/**
+ * The size at which a coalesced message takes no further transfer. Servers accept 1.25 MiB. Only
+ * transfers with notes can reach it.
+ */
 const BUNDLE_BYTES_MAX = 768 << 10;
 
 export interface StreamTransfer {
-  /** The transfer as `encodeTransfer` has written it. Every try sends the same bytes. */
+  /** The transfer as encoded by `encodeTransfer`. Every attempt sends the same bytes. */
   readonly encoded: Buffer;
   readonly hasNote?: boolean;
   readonly balances: boolean;
 }
 
 /**
- * Writes transfers for a SubmitTransfers stream, each message after its header. With `bundles`,
- * neighbours that ask for the same share a message. The server numbers them alike in both ways.
- * Transfers with notes share one only with `bundlesNotes`.
+ * Encodes transfers as framed gRPC messages for a SubmitTransfers stream. With `coalesce`,
+ * consecutive transfers with the same `balances` option share a message, but those with notes only
+ * with `coalesceNotes`. Either way, the server gives each transfer its own message number.
  */
 export function streamMessages(
   transfers: readonly StreamTransfer[],

@@ -13,13 +13,15 @@ const TRANSFER = {
   ledger: 1,
   code: 1,
 };
-/** Two rounds of so many answers set the client's average, and widen its window. */
+/**
+ * Two rounds of this number of responses set the client's average latency, and widen its window.
+ */
 const ANSWERED = 1_000;
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** Gives a submitter that has just sent `unanswered` transfers to a server with such answer times. */
+/** Returns a submitter that has just sent `unanswered` transfers to a server with this latency. */
 async function busy(unanswered: number, answerMs: number) {
   let events!: CallEvents;
   let sent = 0;
@@ -46,7 +48,7 @@ async function busy(unanswered: number, answerMs: number) {
   const onSent = () => {
     sent += 1;
   };
-  /** Submits transfers, lets the time pass, and tells how many were sent meanwhile. */
+  /** Submits transfers, lets the time pass, and returns how many were sent meanwhile. */
   const sentOf = async (count: number, ms = 0) => {
     sent = 0;
     for (let i = 0; i < count; i += 1) void submitter.submit(TRANSFER, false, { onSent });
@@ -71,19 +73,19 @@ it('sends a transfer at once while fewer than 1,024 are unanswered', async () =>
 it.each([
   [40, 10],
   [400, 50],
-])('lets more gather, with answers in %d ms for %d ms', async (answerMs, gatherMs) => {
+])('lets further transfers linger, with answers in %d ms for %d ms', async (answerMs, gatherMs) => {
   const { sentOf } = await busy(1_024, answerMs);
   expect(await sentOf(1, gatherMs - 1)).toBe(0);
   expect(await sentOf(1, 1)).toBe(2);
 });
 
-it('sends what has gathered once that is half of what is unanswered', async () => {
+it('sends lingering transfers once they are half as many as the unanswered ones', async () => {
   const { sentOf } = await busy(1_024, 40);
   expect(await sentOf(511)).toBe(0);
   expect(await sentOf(1)).toBe(512);
 });
 
-it('sends a transfer that gathers, although its own time is short of two answers', async () => {
+it('sends a lingering transfer, although its timeout is shorter than two response times', async () => {
   const { submitter } = await busy(1_024, 400);
   const onSent = vi.fn();
   const failures: unknown[] = [];
@@ -97,7 +99,7 @@ it('sends a transfer that gathers, although its own time is short of two answers
   expect(onSent).toHaveBeenCalledTimes(30);
 });
 
-it('leaves no timer behind when it is closed while transfers gather', async () => {
+it('leaves no timer behind when it is closed while transfers linger', async () => {
   const { submitter, sentOf } = await busy(1_024, 40);
   await sentOf(1);
   submitter.close();

@@ -25,28 +25,32 @@ import { traceOf, withTrace } from './trace.ts';
 import type { NewTransfer, TransferResult } from './types.ts';
 
 const PATH = '/evenkeel.v1.Ledger/SubmitTransfers';
-/** The transfers of one turn are written in pieces of at most this many. */
+/** The maximum number of transfers in one write to the stream. */
 const WRITE_TRANSFERS_MAX = 4_096;
-/** Sent entries are removed from the queue in groups of this size. */
+/** The queue array is compacted once its consumed prefix has this length. */
 const COMPACT_AT = 4_096;
-/** Copying a larger map would cost more than it spares the garbage collector. */
+/**
+ * The largest map of unanswered transfers that is periodically copied to help the garbage
+ * collector. Copying a larger one would cost more than it saves.
+ */
 const RENEWED_SIZE_MAX = 16_384;
-/** A message is not sent more often than this if servers answer it with a defect. */
+/** A transfer is given up after it has caused this number of server errors (a poison message). */
 const DEFECTS_MAX = 3;
 
 /**
- * After a refused message this many are sent at a time, so that little is lost if more are refused.
- * The number grows with answers.
+ * The cap on the send window after a server has refused a message, so that little must be resent if
+ * more are refused. The window grows again with responses.
  */
 const CAUTIOUS_WINDOW = 16;
 
 /**
- * With this many transfers unanswered, new ones gather until they are half as many. Each write costs
- * the servers entries, flushes and messages, however few transfers it has. They gather for this
- * share of the time that answers take, and for this long at most.
+ * The number of unanswered transfers from which new ones linger in the queue, until they are half
+ * as many. Each write costs the servers log entries, flushes and messages, however small it is.
  */
 const GATHER_UNANSWERED_MIN = 1_024;
+/** The time between writes while transfers linger, as a fraction of the average response time. */
 const GATHER_ANSWER_SHARE = 1 / 4;
+/** The longest time that transfers linger to form a larger write. */
 const GATHER_MS_MAX = 50;
 
 export interface SubmitterOptions {
@@ -58,72 +62,98 @@ export interface SubmitterOptions {
   readonly traceparent?: (() => string | undefined) | undefined;
 }
 
+/** One `transfer` call, from its submission until its promise settles. */
 interface Entry extends StreamTransfer {
-  /** So many were submitted before it. */
+  /** The sequence number in order of submission, from 0. */
   readonly serial: number;
   readonly promise: Promise<TransferResult>;
   readonly resolve: (result: TransferResult) => void;
   readonly reject: (error: Error) => void;
   readonly deadlineMs: number;
-  /** Half of its time is over then. Until then it waits to be sent, however slow the answers are. */
+  /**
+   * The time halfway to the deadline. Until then the transfer stays queued, however slow the
+   * responses are.
+   */
   readonly halfwayMs: number;
   readonly onSent: (() => void) | undefined;
-  /** A server had the message on an earlier stream, and did not answer. */
+  /**
+   * Whether the transfer may be booked, because it was sent on an earlier stream and got no
+   * response.
+   */
   mayBeDone: boolean;
-  /** A stream has the message. */
+  /** Whether the transfer is in flight on a stream. */
   isSent: boolean;
-  /** The time at which that stream got the message. */
+  /** When the transfer was last sent, on the clock of performance.now(). */
   sentMs: number;
-  /** The caller has given up, so an answer that still comes goes to nobody. */
+  /**
+   * Whether the promise was already rejected, such as by a timeout. A late response is then
+   * dropped.
+   */
   settled: boolean;
+  /** The number of server errors that this transfer has caused. */
   defects: number;
 }
 
 interface Stream {
   readonly call: Call;
-  /** Maps the number of each unanswered message to its entry, in the order of sending. */
+  /** The transfers in flight by message number, in the order of sending. */
   unanswered: Map<number, Entry>;
-  /** Counts the messages modulo 2^32. */
+  /** The number of the next message, modulo 2^32. */
   sent: number;
   readonly connection: Connection;
   readonly onLeaving: () => void;
-  /** The server is about to end. It answers what it has, and gets nothing more. */
+  /**
+   * Whether the server is shutting down (GOAWAY). It answers what it has, and is sent nothing more.
+   */
   leaving: boolean;
   answered: boolean;
-  /** The last time at which an answer came, or none was due. */
+  /** When the stream last got a response, or began to wait for one. Used to detect a stall. */
   progressMs: number;
-  /** The time at which the newest answered message was sent. */
+  /**
+   * When the newest of the answered messages was sent. Used to detect older messages that are
+   * stuck.
+   */
   answeredSentMs: number;
 }
 
 /**
- * Sends single transfers over a SubmitTransfers stream. Many are in flight and are answered in
+ * Pipelines single transfers over a SubmitTransfers stream. Many are in flight and are answered in
  * any order, so that a slow one, such as between units, delays no other. When the stream ends or
- * stalls, everything unanswered goes to the next server with the same bytes.
+ * stalls, everything unanswered is resent to the next server with the same bytes, which is
+ * idempotent. An adaptive send window provides backpressure.
  *
- * The members of a group have a stream each, and take the writes in turn. They share the queue and
- * the window, so a write is as large as with one server. Only the current stream counts failures
- * and pauses. Any other that ends just gives its messages back to the queue.
+ * The servers of an address group have a stream each, and take the writes round-robin. They share
+ * the queue and the window, so a write is as large as with one server. Only the current stream
+ * counts failures and backs off. Any other that ends just returns its transfers to the queue.
  */
 export class Submitter {
   readonly #options: SubmitterOptions;
-  /** The entries from `#head` on are still to be sent, in the order of their serials. */
+  /** The send queue, in order of submission. Elements before `#head` are already consumed. */
   #queue: Entry[] = [];
   #head = 0;
   #submitted = 0;
   readonly #streams = new Map<string, Stream>();
-  /** The next write may go to another member. A retry stays until its server has answered. */
+  /**
+   * Whether the next write may go to another server of the group. A retry stays with its server
+   * until that has responded.
+   */
   #isTurnOver = true;
-  /** A connection is being opened, or will be after a pause. */
+  /** Whether a connection is being opened, or will be after a backoff. */
   #connecting = false;
   #retryTimer: NodeJS.Timeout | null = null;
-  /** Counts the tries without an answer in a row, beginning with the first of `#order`. */
+  /**
+   * Consecutive failed attempts. Modulo the length of `#order`, it is the index of the current
+   * server.
+   */
   #failures = 0;
   #order: readonly string[];
-  /** The last stream has ended for its credentials, and new ones get one try. */
+  /**
+   * Whether the last stream ended because its credentials were refused, and renewed ones are
+   * getting their one retry.
+   */
   #isRenewed = false;
   #lastReason: Reason = { text: 'not connected yet' };
-  /** Limits the messages in flight. */
+  /** The adaptive limit on transfers in flight. */
   readonly #window: Pace;
   #flushScheduled = false;
   #writtenMs = 0;
@@ -187,7 +217,9 @@ export class Submitter {
     return promise;
   }
 
-  /** Lets the caller end the wait for an answer. */
+  /**
+   * Rejects the submission when the caller's own `timeoutMs` elapses or its `signal` is aborted.
+   */
   #limit(entry: Entry, { signal, timeoutMs }: CallOptions): void {
     if (signal === undefined && timeoutMs === undefined) return;
     const end = (error: ClientError) => {
@@ -222,12 +254,12 @@ export class Submitter {
     return count;
   }
 
-  /** The reason why messages in the queue are not sent yet. */
+  /** Why queued transfers have not been sent yet: a full window, or the last connection failure. */
   get #reasonToWait(): Reason {
     return this.#stream?.answered === true ? NO_TURN : this.#lastReason;
   }
 
-  /** Everything that is unanswered. */
+  /** The promises of all transfers that are queued or in flight. */
   get promises(): Promise<unknown>[] {
     const sent = [...this.#streams.values()].flatMap(({ unanswered }) => [...unanswered.values()]);
     return [...sent, ...this.#queue.slice(this.#head)]
@@ -264,7 +296,7 @@ export class Submitter {
     return all;
   }
 
-  /** Sends everything that was submitted in one turn of the event loop together. */
+  /** Schedules one flush for everything that is submitted in this event-loop iteration. */
   #scheduleFlush(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
@@ -318,8 +350,8 @@ export class Submitter {
       this.#queue.splice(0, this.#head);
       this.#head = 0;
     }
-    // The function of a caller may do anything, such as close this client or throw, so it is called
-    // last.
+    // The callers' `onSent` functions run last, because they may do anything, such as close this
+    // client or throw.
     for (const entry of toTell) tell(entry);
   }
 
@@ -330,7 +362,10 @@ export class Submitter {
     this.#isTurnOver = false;
   }
 
-  /** Gives the time for which the queue should still gather. It is sent at once unless that is above 0. */
+  /**
+   * Returns how much longer queued transfers should linger to form a larger write. 0 or less means
+   * to send now.
+   */
   #gatherMs(unanswered: number, nowMs: number): number {
     const queued = this.#queue.length - this.#head;
     if (unanswered < GATHER_UNANSWERED_MIN || queued === 0 || 2 * queued >= unanswered) return 0;
@@ -383,8 +418,8 @@ export class Submitter {
   }
 
   /**
-   * Ends a server's stream, and queues again what that has not answered. `unprocessed` tells that
-   * the server has not begun with any of it.
+   * Cancels a server's stream, and requeues its unanswered transfers. `unprocessed` means that the
+   * server has started none of them.
    */
   #dropStream(address: string, unprocessed: boolean): void {
     const stream = this.#streams.get(address);
@@ -430,6 +465,7 @@ export class Submitter {
     if (this.#head < this.#queue.length) this.#scheduleFlush();
   }
 
+  /** Handles the end of a stream: rejects what was refused for good, and retries the rest. */
   #ended(end: CallEnd, stream: Stream): void {
     const { servers } = this.#options;
     const { address } = stream.connection;
@@ -456,10 +492,14 @@ export class Submitter {
     }
   }
 
-  /** The caller is refused, whatever it sends. That is final only at the beginning of a stream. */
+  /**
+   * Handles a stream that ended because the caller was refused, whatever it sent. That rejects all
+   * queued transfers only if the stream never had a response, and there are no new credentials to
+   * try.
+   */
   #turnedAway(stream: Stream, end: CallEnd, reason: Reason, isRenewed: boolean): void {
     const { address } = stream.connection;
-    // A proxy refuses before it passes anything on. A server says so if it has begun nothing.
+    // A proxy refuses before it forwards anything. A server reports it if it has started nothing.
     const mayHaveBegun = !end.unprocessed && (stream.answered || isOwnRefusal(end));
     if (mayHaveBegun && !isRenewed && stream.answered) {
       this.#failed(address, reason);
@@ -470,7 +510,10 @@ export class Submitter {
     this.#rejectAll((mayBeDone) => finalError(end, address, mayBeDone)!);
   }
 
-  /** Very many entries may end here, so they share their errors. Later ones try all servers anew. */
+  /**
+   * Rejects all queued transfers, and resets the failure count for later ones. They share two error
+   * objects, because there may be very many.
+   */
   #rejectAll(errorOf: (mayBeDone: boolean) => ClientError): void {
     const [unknown, unbegun] = [errorOf(true), errorOf(false)];
     for (const { reject, mayBeDone } of this.#takeQueue()) reject(mayBeDone ? unknown : unbegun);
@@ -478,12 +521,16 @@ export class Submitter {
     this.#failures = 0;
   }
 
-  /** Rejects messages with an error that no other try would change. */
+  /**
+   * Rejects the message number `refused` with an error that no retry would change. If the server
+   * named none, the stream's only unanswered message is rejected, or else the window shrinks to 1
+   * to find the culprit.
+   */
   #refuse(stream: Stream, refused: number | undefined, end: CallEnd): void {
     const { unanswered } = stream;
     const isOfAll = unanswered.size === 1;
     const messages = refused !== undefined ? [refused] : isOfAll ? [...unanswered.keys()] : [];
-    // The server did not name the message, so the next ones are sent one at a time.
+    // If the culprit is unknown, the next messages are sent one at a time.
     this.#window.cap(messages.length === 0 ? 1 : CAUTIOUS_WINDOW);
     for (const message of messages) {
       const mayBeDone = unanswered.get(message)?.mayBeDone;
@@ -492,8 +539,9 @@ export class Submitter {
   }
 
   /**
-   * Tries a message again whose server has no room. The refusal shows that this try has not booked
-   * the message. Nothing is known of the other messages of the stream.
+   * Handles a `disk_full` refusal of one message, by a retry at the next server if there is time.
+   * This attempt has certainly not booked that message, but the stream's other messages may be
+   * booked.
    */
   #refuseForDisk(stream: Stream, message: number, end: CallEnd, reason: Reason): void {
     const entry = stream.unanswered.get(message);
@@ -513,8 +561,8 @@ export class Submitter {
   }
 
   /**
-   * A message that no server can process must not end one stream after the other until its time is
-   * over.
+   * Counts a server error against a message, and rejects it at DEFECTS_MAX. Otherwise a poison
+   * message would end one stream after another until its deadline.
    */
   #countDefect(stream: Stream, message: number, details: string): void {
     const entry = stream.unanswered.get(message);
@@ -531,7 +579,9 @@ export class Submitter {
     if (distrust !== null) this.#rejectAll((mayBeDone) => gaveUp(mayBeDone, distrust));
   }
 
-  /** Gives the pause before the next try. */
+  /**
+   * Records a server's failure, and returns the backoff before the next attempt, in milliseconds.
+   */
   #noteFailure(address: string, reason: Reason): number {
     const { servers } = this.#options;
     servers.failed(address, reason.text);
@@ -574,10 +624,12 @@ export class Submitter {
   #checkStream(stream: Stream, nowMs: number): void {
     const [oldest] = stream.unanswered.values();
     if (oldest === undefined) return;
-    // A map that has grown old in V8 keeps its former members alive until the next full collection.
+    // Copy the map: one in V8's old generation keeps its deleted values alive until the next full
+    // collection.
     if (stream.unanswered.size <= RENEWED_SIZE_MAX) stream.unanswered = new Map(stream.unanswered);
-    // If later messages are answered, another server may reach what this one does not. A busy
-    // server is slow with all of them, and asking it again would only add load.
+    // A stream has stalled if it is silent, or if much later messages have overtaken the oldest:
+    // another server may reach what this one can't. A server that is slow with all messages is only
+    // busy, and a retry would add load.
     const silentMs = nowMs - stream.progressMs;
     const overtakenMs = stream.answeredSentMs - oldest.sentMs;
     const limitMs = this.#timeoutMs(this.#options.stallTimeoutMs);
@@ -588,9 +640,9 @@ export class Submitter {
   }
 
   /**
-   * Gives up entries whose time is over. The queue is in the order of deadlines, but for those
-   * with an earlier one of their own, which a timer ends. Those on a stream keep their place for a
-   * late answer. The others are never sent, and neither are those that could have no answer in time.
+   * Rejects transfers whose deadline has passed, and queued ones whose response could not come in
+   * time. Those in flight stay in their stream's map, to match a late response. The queue is in
+   * deadline order, except for transfers with a shorter `timeoutMs`, which have their own timers.
    */
   #expire(nowMs: number): void {
     for (const { unanswered } of this.#streams.values()) {
@@ -602,7 +654,7 @@ export class Submitter {
     }
     const isSlow = this.#stream?.answered === true;
     const untilMs = isSlow ? nowMs + this.#window.answerMsLikely : nowMs;
-    // Very many entries may end here, so they share one error, with one stack.
+    // Very many transfers may expire here, so they share one error and its stack trace.
     let unbegun: ClientError | null = null;
     for (; this.#head < this.#queue.length; this.#head += 1) {
       const entry = this.#queue[this.#head]!;
@@ -626,14 +678,16 @@ export class Submitter {
 }
 
 /**
- * Tells whether the server has failed at the message itself. It has not if it was away or busy, or
- * if the call was cut off.
+ * Whether a gRPC status suggests that the server failed on the message itself, rather than being
+ * unavailable, busy or disconnected.
  */
 function isDefect(code: number): boolean {
   return code !== GrpcStatus.unavailable && code !== GrpcStatus.resourceExhausted;
 }
 
-/** If the caller's own function throws, the caller gets that error. */
+/**
+ * Calls the submission's `onSent` callback. If that throws, the transfer rejects with the error.
+ */
 function tell(entry: Entry): void {
   try {
     entry.onSent?.();

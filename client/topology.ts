@@ -7,7 +7,8 @@ const ROLES = ['unspecified', 'none', 'follower', 'candidate', 'leader', 'learne
 
 export function decodeTopology(bytes: Uint8Array): Topology {
   const topology = plain(fromBinary(GetTopologyResponseSchema, bytes));
-  // The first release has a copy of each unit, and tells neither that nor its rule for commits.
+  // A server of release 0.1.0 has a replica of every unit, but reports neither that nor its commit
+  // rule.
   const hasAll = topology.survives === Survives.UNSPECIFIED;
   const units = topology.units.map((unit) => ({
     ...unit,
@@ -20,7 +21,7 @@ export function decodeTopology(bytes: Uint8Array): Topology {
   return { ...topology, survives: ruleOf(topology.survives), units, ledgers, ...forecast };
 }
 
-/** On the wire, days that are not known are -1. */
+/** Converts a decoded forecast, replacing -1 (unknown days on the wire) by null. */
 function forecastOf(forecast: Forecast): Forecast {
   const known = (days: number | null) => (days === -1 ? null : days);
   return {
@@ -30,7 +31,7 @@ function forecastOf(forecast: Forecast): Forecast {
   };
 }
 
-/** A ledger without a currency code lacks that field, and one that is not reserved lacks `isReserved`. */
+/** Converts a decoded ledger, omitting an empty `currencyCode` and a false `isReserved`. */
 export function ledgerOf({ currencyCode, isReserved, ...ledger }: Ledger): Ledger {
   return { ...ledger, ...(currencyCode && { currencyCode }), ...(isReserved && { isReserved }) };
 }

@@ -1,15 +1,18 @@
 import { isTraceparent } from '../proto/trailers.ts';
 
-/** `CreateTransfersRequest.traceparents` has this tag. */
+/** The protobuf tag of the field `CreateTransfersRequest.traceparents`. */
 const TRACEPARENTS_TAG = '\xc2\x3e';
 
-/** Gives the caller's trace, or '' if it has none that is valid. */
+/** Returns the caller's W3C `traceparent`, or '' if it has no valid one. */
 export function traceOf(traceparent: (() => string | undefined) | undefined): string {
   const text = traceparent?.();
   return isTraceparent(text) ? text : '';
 }
 
-/** Adds a transfer's entry in `traceparents`. In a message, all transfers must have one or none. */
+/**
+ * Appends a `traceparents` element to an encoded transfer. Within one message, either all transfers
+ * or none must have one.
+ */
 export function withTrace(encoded: Buffer, trace: string): Buffer {
   const field = `${TRACEPARENTS_TAG}${String.fromCharCode(trace.length)}${trace}`;
   return Buffer.concat([encoded, Buffer.from(field, 'latin1')]);

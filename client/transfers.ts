@@ -2,22 +2,22 @@ import { ClientError } from './error.ts';
 import type { Note } from './note.ts';
 import { type NewAccount, type NewTransfer, TransferFlag } from './types.ts';
 
-/** A post with this amount takes everything that was reserved. */
+/** The amount with which a post takes everything that its pending transfer has reserved. */
 export const AMOUNT_ALL = 2n ** 128n - 1n;
 
-/** Accounts have the same bit for this flag. */
+/** The `linked` flag, which is the same bit for accounts and transfers. */
 const { linked } = TransferFlag;
 
 /**
- * The fields of a pending transfer that are needed to resolve it. Its accounts tell which unit
- * holds it.
+ * The fields of a pending transfer that are needed to post or void it. The accounts identify the
+ * unit that holds it.
  */
 export type PendingTransfer = Pick<NewTransfer, 'id' | 'debitAccountId' | 'creditAccountId'>;
 
 /**
- * Makes a chain of these events, so that all of them are done or none. Send it in one request,
- * which may hold several chains. The accounts may live in any units. `isChainDone` reads its
- * results.
+ * Links accounts or transfers into a chain, so that all of them succeed or none does. Send it in
+ * one request, which may hold several chains. The accounts may live in any units. `isChainDone`
+ * interprets the results.
  */
 export function chain<T extends NewAccount | NewTransfer>(
   events: readonly T[],
@@ -32,9 +32,9 @@ export function chain<T extends NewAccount | NewTransfer>(
 }
 
 /**
- * Tells whether a whole chain is done, now or by an earlier try. In the latter case its first event
- * answers `exists` and the others `linked_event_failed`, because a chain is never done in part.
- * Pass the results of one chain, whose ids must be in no other.
+ * Returns whether a chain of linked accounts or transfers has succeeded, now or in an earlier
+ * attempt. In the latter case its first result is `exists` and the others are
+ * `linked_event_failed`. Pass the results of one chain, whose ids must be in no other.
  */
 export function isChainDone(results: readonly { readonly status: string }[]): boolean {
   const [first, ...others] = results;
@@ -45,16 +45,16 @@ export function isChainDone(results: readonly { readonly status: string }[]): bo
 }
 
 /**
- * Makes a transfer that reserves its amount until it is posted or voided, or for `timeout` seconds
- * (0 = for ever).
+ * Builds a pending transfer (a hold), which reserves its amount until it is posted or voided, or
+ * for `timeout` seconds. A `timeout` of 0 means no expiry.
  */
 export function pending(transfer: NewTransfer, timeout = 0): NewTransfer {
   return { ...transfer, flags: (transfer.flags ?? 0) | TransferFlag.pending, timeout };
 }
 
 /**
- * Posts `amount` of what `of` has reserved, and releases the rest. Without `amount`, or with
- * `undefined`, it posts everything, and with 0n nothing.
+ * Builds the transfer that posts `amount` of the pending transfer `of`, and releases the rest.
+ * Without `amount`, or with `undefined`, it posts everything, and with 0n nothing.
  */
 export function post(
   of: PendingTransfer,
@@ -67,7 +67,7 @@ export function post(
   return resolution(of, id, amount, TransferFlag.postPendingTransfer, note);
 }
 
-/** Releases everything that `of` has reserved. */
+/** Builds the transfer that voids the pending transfer `of`, and so releases its whole amount. */
 export function voidOf(
   of: PendingTransfer,
   { id, note }: { readonly id: bigint; readonly note?: Note | undefined },
@@ -75,7 +75,10 @@ export function voidOf(
   return resolution(of, id, 0n, TransferFlag.voidPendingTransfer, note);
 }
 
-/** The ledger, the code and the user data are those of the pending transfer. */
+/**
+ * Builds a post or a void. Its ledger, code and user data are left 0, so they are inherited from
+ * the pending transfer.
+ */
 function resolution(
   of: PendingTransfer,
   id: bigint,

@@ -5,19 +5,19 @@ import type { Balances } from './types.ts';
 
 /** The sums over all accounts of a ledger with one code, in minor units. */
 export interface CodeBalance extends Balances {
-  /** The code is 0 for the clearing accounts of the units. */
+  /** The account code, or 0 for the internal clearing accounts between units. */
   readonly code: number;
   readonly accounts: number;
 }
 
 /**
- * The money that went from debit accounts of one unit to credit accounts of another. The part that
- * has not arrived is on its way.
+ * The totals transferred from debit accounts in one unit to credit accounts in another. The
+ * difference between sent and received is in transit.
  */
 export interface ClearingPair {
   readonly fromUnitId: number;
   readonly toUnitId: number;
-  /** Counts the open crossings between the two units. */
+  /** The number of unfinished transfers between the two units. */
   readonly crossings: number;
   readonly sentPending: bigint;
   readonly sentPosted: bigint;
@@ -28,28 +28,36 @@ export interface ClearingPair {
 export interface LedgerBalance {
   readonly ledger: number;
   /**
-   * The sums after whole transfers and chains, without clearing accounts, in the order of their
-   * codes. Over all of them debits equal credits. Absent if a server up to 0.2.0 has answered.
+   * The sums by account code, ascending, in which each transfer or chain counts on all its accounts
+   * or on none. Clearing accounts are left out. Total debits equal total credits. Absent from
+   * servers up to release 0.2.0.
    */
   readonly settled?: readonly CodeBalance[];
   /**
-   * The sums as the units had booked them, with their clearing accounts, in the order of their
-   * codes. Over all of them debits equal credits.
+   * The sums by account code, ascending, as each unit had booked them, including the clearing
+   * accounts between units. Total debits equal total credits.
    */
   readonly codes: readonly CodeBalance[];
   readonly pairs: readonly ClearingPair[];
 }
 
+/** The point in one unit's history at which a trial balance was taken. */
 export interface UnitCut {
   readonly unit: number;
-  /** The unit's balances `at` this time, in ns, are those that the trial balance has counted. */
+  /**
+   * The time as of which the trial balance counts this unit, in nanoseconds since 1970. A query
+   * with this as its `at` returns the same balances.
+   */
   readonly timestamp: bigint;
 }
 
 export interface TrialBalance {
-  /** `trialBalance(epoch)` gives the same trial balance again. */
+  /** The number of this snapshot. `trialBalance(epoch)` returns the same trial balance again. */
   readonly epoch: number;
-  /** The cuts are in the order of their units. A server of 0.1.0 gives none. */
+  /**
+   * The time as of which each unit was counted, in the order of the units. Empty from a server of
+   * release 0.1.0.
+   */
   readonly cuts: readonly UnitCut[];
   readonly ledgers: readonly LedgerBalance[];
   /** A description of each sum that does not balance. Any entry means a fault in the books. */
@@ -63,7 +71,10 @@ export function decodeTrialBalance(bytes: Uint8Array): TrialBalance {
   return { epoch, cuts, ledgers: ledgers.map(withoutUnknown), wrong };
 }
 
-/** An older server gives no settled sums, which must not look like a ledger without accounts. */
+/**
+ * Omits `settled` if an older server did not send it, because an empty list would look like a
+ * ledger without accounts.
+ */
 function withoutUnknown({ ledger, settled, codes, pairs }: Required<LedgerBalance>): LedgerBalance {
   const isUnknown = settled.length === 0 && codes.some(({ code }) => code !== 0);
   return isUnknown ? { ledger, codes, pairs } : { ledger, settled, codes, pairs };

@@ -4,13 +4,14 @@ import type { PendingState } from './read-types.ts';
 import type { AccountStatus, TransferStatus } from './status.ts';
 
 /**
- * Ids, amounts and balances are bigint, 0 .. 2^128-1. Amounts count the smallest unit of the
- * ledger's currency. Timestamps are in nanoseconds since 1970, UTC, and the ledger gives them.
+ * An account to create. Throughout this API, ids, amounts and balances are bigints from 0 to
+ * 2^128-1. Amounts are in minor units of the ledger's currency. Timestamps are assigned by the
+ * ledger, in nanoseconds since 1970, UTC.
  */
 export interface NewAccount {
   /**
-   * Choose the id with `accountId()`, or with `spreadAccountId()` for a spread account, and keep it
-   * for every retry.
+   * The account's id. Create it with `accountId()`, or with `spreadAccountId()` for an account with
+   * the flag `spread`, and keep it for every retry.
    */
   readonly id: bigint;
   /** The ledger of the account. `topology()` has its currency and scale. */
@@ -19,15 +20,18 @@ export interface NewAccount {
   readonly code: number;
   /** The sum of AccountFlag values. */
   readonly flags?: number;
-  /** User data is yours. The ledger keeps and returns it. */
+  /** Your own data, which the ledger stores and returns. Queries can filter by it. */
   readonly userData128?: bigint;
   readonly userData64?: bigint;
   readonly userData32?: number;
-  /** The time at which an imported account was opened. The ledger gives it to all others. */
+  /**
+   * When the account was opened. Set it only with the flag `imported`: otherwise the ledger assigns
+   * it.
+   */
   readonly timestamp?: bigint;
 }
 
-/** The bits of `flags`. The manual's API reference describes each in full. */
+/** The bits of an account's `flags`. The manual's API reference describes each in full. */
 export const AccountFlag = {
   /**
    * The account is created only together with the next one of the request. `chain` sets this flag.
@@ -40,28 +44,29 @@ export const AccountFlag = {
    * can't have both limits.
    */
   creditsMustNotExceedDebits: 1 << 2,
-  /** Keeps the balances after each transfer, for fast reading. */
+  /** Stores the balances after each transfer, so that past balances are fast to read. */
   history: 1 << 3,
   /**
-   * The account is from the past and has a timestamp of its own. All accounts of the request must
-   * then have this flag.
+   * Marks an account that is migrated with its original `timestamp`. All accounts of the request
+   * must then have this flag.
    */
   imported: 1 << 4,
   /** Refuses all transfers. */
   closed: 1 << 5,
   /**
-   * The account is the bank's own and has a part in every unit, so that no transfer crosses for it.
-   * `spreadAccountId` gives its id.
+   * Shards one of the bank's own busy accounts: it has a part in every unit, so that its transfers
+   * never span units. Its id must come from `spreadAccountId`.
    */
   spread: 1 << 6,
-  /** A block refuses new debits. Only the server sets this. */
+  /** A block (freeze) refuses new debits. Only the server sets this. */
   debitsBlocked: 1 << 7,
-  /** A block refuses new credits. Only the server sets this. */
+  /** A block (freeze) refuses new credits. Only the server sets this. */
   creditsBlocked: 1 << 8,
-  /** A block of an amount stands. Only the server sets this. */
+  /** An amount on the account is blocked (frozen). Only the server sets this. */
   amountBlocked: 1 << 9,
 } as const;
 
+/** The bits of a transfer's `flags`. The manual's API reference describes each in full. */
 export const TransferFlag = {
   /**
    * The transfer is booked only together with the next one of the request. `chain` sets this flag.
@@ -69,9 +74,9 @@ export const TransferFlag = {
   linked: 1 << 0,
   /** Reserves the amount until it is posted, voided or expires. */
   pending: 1 << 1,
-  /** `post` sets this flag. */
+  /** Posts the pending transfer `pendingId`. `post` sets this flag. */
   postPendingTransfer: 1 << 2,
-  /** `voidOf` sets this flag. */
+  /** Voids the pending transfer `pendingId`. `voidOf` sets this flag. */
   voidPendingTransfer: 1 << 3,
   /** Books at most what the debit account has. */
   balancingDebit: 1 << 4,
@@ -82,19 +87,22 @@ export const TransferFlag = {
   /** Closes the credit account while this pending transfer is neither voided nor expired. */
   closingCredit: 1 << 7,
   /**
-   * The transfer is from the past and has a timestamp of its own. All transfers of the request must
-   * then have this flag.
+   * Marks a transfer that is migrated with its original `timestamp`. All transfers of the request
+   * must then have this flag.
    */
   imported: 1 << 8,
-  /** The transfer was booked with a note. Only the server sets this. */
+  /** The transfer was booked with a `note`. Only the server sets this. */
   noted: 1 << 9,
-  /** Blocks the debit account for debits. `block` sets this flag. */
+  /** Blocks (freezes) debits on the transfer's debit account. `block` sets this flag. */
   blockingDebit: 1 << 10,
-  /** Blocks the debit account for credits. `block` sets this flag. */
+  /** Blocks (freezes) credits on the transfer's debit account. `block` sets this flag. */
   blockingCredit: 1 << 11,
-  /** Books the transfer even if the debit account lacks the money. It needs the role `overdrawer`. */
+  /**
+   * Books the transfer even if the debit account has insufficient funds. It needs the role
+   * `overdrawer`.
+   */
   overdrawing: 1 << 12,
-  /** Blocks the amount on the debit account. `blockAmount` sets this flag. */
+  /** Blocks (freezes) the amount on the debit account. `blockAmount` sets this flag. */
   blockingAmount: 1 << 13,
 } as const;
 
@@ -109,42 +117,46 @@ export interface Account extends Required<NewAccount>, Balances {}
 
 export interface NewTransfer {
   /**
-   * Choose the id with `id()` before the first try, and keep it for every retry: one id is booked
-   * once.
+   * The transfer's id, which is its idempotency key: one id is booked once. Create it with `id()`
+   * before the first attempt, and keep it for every retry.
    */
   readonly id: bigint;
   /**
-   * In a post or a void, 0 means the account of the pending transfer. It is better to name both
-   * accounts, as `post` and `voidOf` do, because otherwise all units may have to be asked.
+   * The account to debit. In a post or a void, 0 means the pending transfer's account. It is better
+   * to name both accounts, as `post` and `voidOf` do, because otherwise all units may have to be
+   * searched.
    */
   readonly debitAccountId: bigint;
   readonly creditAccountId: bigint;
   /**
-   * A balancing transfer books at most this, and `post` explains the amount of a post. Only a void
-   * may leave it out, because a forgotten amount is not 0.
+   * The amount in minor units. For a balancing transfer it is the maximum, and for a post see
+   * `post`. Only a void may omit it, so that a forgotten amount is not taken as 0.
    */
   readonly amount: bigint;
-  /** The ledger of both accounts. In a post or a void 0 means that of the pending transfer. */
+  /** The ledger of both accounts. In a post or a void, 0 means the pending transfer's ledger. */
   readonly ledger: number;
   /**
-   * The kind of transfer by your own list, 1 .. 65535. In a post or a void 0 means that of the
-   * pending transfer.
+   * The kind of transfer by your own list, 1 .. 65535. In a post or a void, 0 means the pending
+   * transfer's code.
    */
   readonly code: number;
   /** The pending transfer that this one posts or voids. */
   readonly pendingId?: bigint;
-  /** This pending transfer expires after so many seconds. 0 means never. */
+  /** For a pending transfer: the seconds until it expires. 0 means never. */
   readonly timeout?: number;
   /** The sum of TransferFlag values. */
   readonly flags?: number;
   /**
-   * User data is yours. The ledger keeps and returns it. In a post or a void 0 means that of the
-   * pending transfer.
+   * Your own data, which the ledger stores and returns. In a post or a void, 0 means the pending
+   * transfer's value.
    */
   readonly userData128?: bigint;
   readonly userData64?: bigint;
   readonly userData32?: number;
-  /** The time at which an imported transfer was booked. The ledger gives it to all others. */
+  /**
+   * When the transfer was booked. Set it only with the flag `imported`: otherwise the ledger
+   * assigns it.
+   */
   readonly timestamp?: bigint;
   /** What the transfer is for. Send the same note with every retry. */
   readonly note?: Note | undefined;
@@ -152,8 +164,8 @@ export interface NewTransfer {
 
 export interface Transfer extends Required<Omit<NewTransfer, 'note'>> {
   /**
-   * Only reads with `notes` give this. A post or void without a note of its own, and so without the
-   * flag `noted`, has that of its pending transfer.
+   * The transfer's remittance data, present only in reads with `notes`. A post or void without a
+   * note of its own, and so without the flag `noted`, shows its pending transfer's note.
    */
   readonly note?: Note;
   readonly pendingState: PendingState;
@@ -164,8 +176,8 @@ export interface Transfer extends Required<Omit<NewTransfer, 'note'>> {
 export interface AccountResult {
   readonly status: AccountStatus;
   /**
-   * True if the account is there, as requested: for `created`, for `exists`, and for
-   * `linked_event_failed` in a chain that was created before.
+   * True if the account exists as requested: for `created`, for `exists`, and for
+   * `linked_event_failed` in a chain that an earlier attempt created.
    */
   readonly ok: boolean;
   /** The account's timestamp if `ok`, and otherwise the time of the refusal. */
@@ -175,37 +187,42 @@ export interface AccountResult {
 export interface TransferResult {
   readonly status: TransferStatus;
   /**
-   * True if the transfer is booked, once: for `created`, for `exists`, and for
-   * `linked_event_failed` in a chain that was booked before.
+   * True if the transfer is booked, exactly once: for `created`, for `exists`, and for
+   * `linked_event_failed` in a chain that an earlier attempt booked.
    */
   readonly ok: boolean;
   /** The transfer's timestamp if `ok`, and otherwise the time of the refusal. */
   readonly timestamp: bigint;
-  /** The balances after the transfer, if they were asked for and are known. */
+  /** The debit account's balances after the transfer, if `balances` was set and they are known. */
   readonly debitAccount?: Balances;
+  /** The credit account's balances after the transfer, if `balances` was set and they are known. */
   readonly creditAccount?: Balances;
 }
 
 /** A ledger holds one currency, or another quantity that can be counted. */
 export interface Ledger {
-  /** A whole number, 1 .. 2^32-1. */
+  /** The number by which accounts and transfers name the ledger, 1 .. 2^32-1. */
   readonly number: number;
-  /** An ISO 4217 code, or a name of your own of 1 to 32 printable characters. */
+  /** The ledger's name: an ISO 4217 code, or a name of your own of 1 to 32 printable characters. */
   readonly currency: string;
   /**
-   * The number of decimal places, 0 .. 18: 1234 at scale 2 is 12.34. An ISO 4217 code has the scale
-   * that the standard gives it.
+   * The number of decimal places, 0 .. 18: 1234 at scale 2 is 12.34. For an ISO 4217 code it must
+   * be the standard's.
    */
   readonly scale: number;
   /**
-   * An ISO 4217 code beside the name, which ledgers may share. `createLedger` gives it once, also to a
-   * ledger that exists. `currencyOf` falls back on the name.
+   * An ISO 4217 code in addition to the name. Several ledgers may share it. `createLedger` can set
+   * it once, also on an existing ledger. Without it, `currencyOf` uses the name.
    */
   readonly currencyCode?: string | undefined;
-  /** True if `reserveLedger` has reserved it for the bank. `createLedger` ignores this. */
+  /**
+   * True if `reserveLedger` has closed the bank's internal accounts in this ledger to ordinary
+   * writers. `createLedger` ignores this.
+   */
   readonly isReserved?: boolean | undefined;
 }
 
+/** The cluster's configuration and health, as the answering server sees them. */
 export interface Topology {
   readonly clusterId: string;
   readonly protocolVersion: number;
@@ -214,99 +231,147 @@ export interface Topology {
   readonly zone: string;
   readonly zones: readonly {
     readonly name: string;
-    /** A server of 0.1.0 leaves this empty. */
+    /** The zone's region. Empty from a server of release 0.1.0. */
     readonly city: string;
     readonly leaderWeight: number;
     readonly drained: boolean;
   }[];
   readonly servers: readonly ClusterServer[];
   readonly ledgers: readonly Ledger[];
-  /** All units are listed, also those of which the answering server has no replica. */
+  /** All units, including those of which the answering server has no replica. */
   readonly units: readonly TopologyUnit[];
-  /** What commits are configured to survive. Each unit reports whether it has switched to this. */
+  /**
+   * The failure that commits are configured to survive. Each unit reports whether it has switched
+   * to this.
+   */
   readonly survives: Survives;
-  /** This is absent if the cluster has no arbiter. */
+  /** The tie-breaker between two cities. Absent if the cluster has none. */
   readonly arbiter?: ArbiterStatus | undefined;
-  /** A unit with a placement has this many voting replicas. A server of 0.1.0 says 0. */
+  /**
+   * The number of voting replicas of each unit that has a `placement`. 0 from a server of release
+   * 0.1.0.
+   */
   readonly copies: number;
-  /** These servers, at most two, hold every unit whatever its placement. */
+  /** The full replicas: up to two servers that hold every unit, whatever its `placement`. */
   readonly keepers: readonly number[];
   /** The free space on the answering server's disk, beyond its reserve. */
   readonly roomBytes: number;
   /** The answering server's resources and their use. Absent from release 0.1.0. */
   readonly usage?:
     | {
-        /** All threads of the server have taken this much processor time since it started. */
+        /** The CPU time of all threads of the server since it started, in microseconds. */
         readonly cpuUs: number;
-        /** The server has this many cores: its CPU request or quota, rounded up, or else the machine's. */
+        /**
+         * The server's number of cores: its CPU request or quota, rounded up, or else the machine's
+         * cores.
+         */
         readonly cores: number;
-        /** The file system of the server's data folder has this size. */
+        /** The size of the file system that holds the server's data folder. */
         readonly diskBytes: number;
-        /** The books of all its replicas hold this many accounts and transfers. */
+        /** The number of accounts and transfers in all replicas on the server. */
         readonly rows: number;
-        /** These books and their audit logs take this much of the disk. */
+        /** The disk space that the server's unit databases and their audit logs take. */
         readonly keptBytes: number;
       }
     | undefined;
   /** How long the answering server's disk and memory will last. Absent from older releases. */
   readonly forecast?: Forecast | undefined;
-  /** Browsers reach the console of the answering server at this host:port, if it has one. */
+  /**
+   * The host:port of the answering server's web console, if it has one that other machines can
+   * reach.
+   */
   readonly console?: { readonly address: string } | undefined;
-  /** What a new server must know of the others. Servers up to 0.2.0 don't tell. */
+  /**
+   * What a joining server must know about the existing ones. Absent from servers up to release
+   * 0.2.0.
+   */
   readonly roster?:
     | {
-        /** The certificate of each of `servers` must bear the name at its place in this list. */
+        /** The name that each server's certificate must contain, in the order of `servers`. */
         readonly certNames: readonly string[];
-        /** These ids are never used again. */
+        /** The ids of removed servers, which are never used again. */
         readonly removedServerIds: readonly number[];
       }
     | undefined;
-  /** Absent from older releases, and while the answering server does not have the registry. */
+  /**
+   * Disaster recovery: whether a remote server could be promoted to found a successor cluster, and
+   * the earlier promotions. Absent from older releases, and while the answering server has no
+   * replica of the cluster registry.
+   */
   readonly promotion?:
     | {
-        /** These servers hold all units, and stand in a city that leads none. */
+        /**
+         * The candidates for a disaster promotion: servers that hold all units, in a city that
+         * leads none.
+         */
         readonly farServerIds: readonly number[];
-        /** Of the answering server: `promotable`, `near`, `not_all_units`, `catching_up` or `log_damaged`. */
+        /**
+         * Whether the answering server could be promoted after a disaster: `promotable`, or else
+         * the reason: `near` (it is not a remote server), `not_all_units`, `catching_up` or
+         * `log_damaged`.
+         */
         readonly state: string;
-        /** Promoting it now would lose about this much of acknowledged writes; -1 if not known. */
+        /**
+         * The estimated time span of acknowledged writes that promoting the answering server now
+         * would lose, or -1 if unknown.
+         */
         readonly lossMs: number;
-        /** The clusters that this one has succeeded, oldest first. Timestamps are decimal strings. */
+        /**
+         * This cluster's predecessors, each replaced by a disaster promotion, oldest first.
+         * Timestamps are decimal strings.
+         */
         readonly formers: readonly {
           readonly clusterId: string;
           readonly resendFrom: string;
           readonly isLossless: boolean;
-          /** For each unit from 1 on, the successor has its events up to this timestamp. */
+          /**
+           * For each unit, from unit 1: the timestamp up to which the successor cluster has kept
+           * this cluster's events.
+           */
           readonly keptThrough: readonly string[];
         }[];
       }
     | undefined;
-  /** This is 0 if no leader is known. */
+  /**
+   * The leader of the cluster registry, the Raft group that stores the cluster's metadata. 0 if no
+   * leader is known.
+   */
   readonly registryLeaderServerId: number;
   /**
-   * The reason why the server that answered avoids leading. It is empty if the server is healthy.
+   * The health problem for which the answering server avoids leading, such as `disk full`. Empty if
+   * it is healthy.
    */
   readonly ailment: string;
   /** The clock of the answering server minus the median of all servers' clocks. */
   readonly clockErrorMs: number;
-  /** The servers that refuse the answering one, or that it refuses, with the reason. */
+  /**
+   * The servers that refuse the answering server's connections, or whose connections it refuses,
+   * with the reason.
+   */
   readonly refusedPeers: readonly { readonly serverId: number; readonly reason: string }[];
   /**
-   * The replicas of the answering server that lack entries because its log is corrupt. Unit 0 is
-   * the registry.
+   * The answering server's replicas that are missing entries because its log is corrupt. Unit 0 is
+   * the cluster registry.
    */
   readonly recoveries: readonly TopologyRecovery[];
   /**
-   * The highest cluster version that the server supports. A unit switches to a version once all
-   * servers support it.
+   * The highest cluster version (of behaviour and file formats) that the answering server supports.
+   * A unit switches to a version once all servers support it.
    */
   readonly ruleVersion: number;
-  /** The highest cluster version that all servers are known to support. Servers up to 0.3.0 give 0. */
+  /**
+   * The highest cluster version that all servers are known to support. 0 from servers up to release
+   * 0.3.0.
+   */
   readonly clusterVersion?: number;
-  /** The cluster's time, in milliseconds since 1970. Servers up to 0.4.0 give 0. */
+  /** The cluster's time, in milliseconds since 1970. 0 from servers up to release 0.4.0. */
   readonly timeMs?: number;
-  /** This is a server for tests, whose clock may jump forward at any moment. */
+  /** True for a test server, whose clock may jump forward at any moment. */
   readonly movableClock?: boolean;
-  /** The answering server's settings in `consensus`. Absent from releases up to 0.4.0. */
+  /**
+   * The Raft timers from the `consensus` section of the answering server's configuration. Absent
+   * from releases up to 0.4.0.
+   */
   readonly timing?:
     | {
         readonly tickMs: number;
@@ -314,31 +379,42 @@ export interface Topology {
         readonly voteRefusalMs: number;
         readonly stallMs: number;
         readonly shrinkAfterMs: number;
-        /** The ends of `candidacyCityMs` and `candidacyRemoteMs`. */
+        /**
+         * The shortest election timeout in a city that leads units: the setting
+         * `candidacyCityMs.min`.
+         */
         readonly cityMinMs: number;
         readonly cityMaxMs: number;
+        /** The shortest election timeout in any other city: the setting `candidacyRemoteMs.min`. */
         readonly remoteMinMs: number;
         readonly remoteMaxMs: number;
-        /** The last round trip of a heartbeat to each peer that took at most 200 ms. */
+        /** For each peer, the latest heartbeat round trip that took at most 200 ms. */
         readonly roundTrips: readonly { readonly serverId: number; readonly ms: number }[];
       }
     | undefined;
-  /** The clock of the server's machine has jumped ahead by this much, which the server ignores. */
+  /**
+   * How far the system clock of the server's machine has jumped ahead. The server ignores the jump.
+   */
   readonly clockJumpMs?: number;
   /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
-  /** The horizon, and this server's progress. Absent from older releases. */
+  /**
+   * The archive horizon, up to which old transfers are deleted from the servers, and the answering
+   * server's progress in deleting. Absent from older releases.
+   */
   readonly archive?:
     | {
         readonly hasAuditLog: boolean;
         readonly minimumDays: number;
-        /** Rows up to the seals of this epoch and time are archived. The epoch is 0 if none are. */
+        /**
+         * The number of the consistent snapshot up to which rows are archived, or 0 if none are.
+         */
         readonly epoch: number;
         readonly timeMs: number;
         readonly baseHash: string;
         readonly adoptedUnitIds: readonly number[];
         readonly deletingUnitIds: readonly number[];
-        /** Why deleting has failed, for each unit where it has. */
+        /** Why deleting archived rows has failed, for each unit where it has. */
         readonly problems: readonly string[];
       }
     | undefined;
@@ -348,47 +424,56 @@ export interface Topology {
         readonly inForce: boolean;
         /** Problems that an operator must fix. */
         readonly troubles: readonly string[];
-        /** Any writer can book on the bank's accounts in these institutions' ledgers. */
+        /**
+         * The ledgers in which any writer can book on the bank's internal accounts, because the
+         * ledger is not reserved (`reserveLedger`) or grants are not enforced.
+         */
         readonly unprotectedLedgers?: readonly number[];
       }
     | undefined;
-  /** The certificate that the answering server uses. A server without TLS has none. */
+  /** The certificate that the answering server uses. Absent if it has no TLS. */
   readonly tls?:
     | {
-        /** Says who may do without TLS: `off`, `loopback` or `all`. */
+        /** Which clients may connect without TLS: `off` (none), `loopback` or `all`. */
         readonly plaintext: string;
         readonly serialNumber: string;
         /** The earliest expiry in the certificate's chain, in milliseconds since 1970. */
         readonly expiresAtMs: number;
-        /** The times of the certificate, and then of each CA on its path. Empty up to 0.2.0. */
+        /**
+         * The validity period of the certificate, and then of each CA on its path. Empty from
+         * servers up to release 0.2.0.
+         */
         readonly chain?: readonly { readonly fromMs: number; readonly untilMs: number }[];
-        /** The reason why the server can't use its files as they are now. It is empty if it can. */
+        /** Why the server can't use its certificate files as they are now. Empty if it can. */
         readonly filesProblem: string;
       }
     | undefined;
 }
 
 export interface TopologyAuditTrouble {
-  /** The number of the unit, or 0 for the log of epochs. */
+  /**
+   * The audit log concerned: a unit's number, or 0 for the cluster-wide log of snapshots (epochs).
+   */
   readonly log: number;
-  /** No checkpoint has come for this long, though there are new entries. */
+  /** How long new audit log entries have been waiting for a signed checkpoint. */
   readonly unsignedMs: number;
-  /** The reason why the log stands still, or can't be trusted. It is empty if the log only lags. */
+  /** Why the audit log has stopped or can't be trusted. Empty if it is only lagging. */
   readonly error: string;
 }
 
+/** A replica that has lost log entries to corruption, and fetches them again from its leader. */
 export interface TopologyRecovery {
   readonly unitId: number;
   /** The last log index that the replica has. */
   readonly lastIndex: number;
   /**
-   * An upper bound of the log before the damage. It is 0 if unknown, and the replica then does not
-   * vote.
+   * An upper bound of the log's last index before the corruption. 0 if unknown, and the replica
+   * then does not vote.
    */
   readonly heldIndex: number;
-  /** The replica has recovered when it reaches this index. It is 0 until a leader has set it. */
+  /** The log index at which the replica will have recovered. 0 until a leader has set it. */
   readonly goalIndex: number;
-  /** This is 0 while the replica waits for a leader. */
+  /** The leader that sends the lost entries, or 0 while there is none. */
   readonly leaderServerId: number;
 }
 
@@ -408,20 +493,20 @@ export interface ClusterServer {
 export interface TopologyUnit {
   readonly id: number;
   readonly slotCount: number;
-  /** Each range includes both of its ends. */
+  /** The hash slots, out of 1,024, whose accounts the unit holds. Each range includes both ends. */
   readonly slots: readonly { readonly first: number; readonly last: number }[];
-  /** A unit without a placement is on all servers. */
+  /** The servers that hold the unit. Absent if it is on all servers. */
   readonly placement?: Placement | undefined;
   /**
-   * Tells whether the answering server has a replica. Without one it knows neither leader nor
+   * Whether the answering server has a replica of the unit. Without one it knows neither leader nor
    * voters, and all indexes are 0.
    */
   readonly hasCopy: boolean;
-  /** What the commits of the answering server's replica survive. */
+  /** The failure that this unit's commits survive, according to the answering server's replica. */
   readonly survives: Survives;
-  /** The answering server's books of the unit take this much of its disk. */
+  /** The size of the unit's SQLite database (its books) on the answering server. */
   readonly booksBytes: number;
-  /** This is 0 if no leader is known. */
+  /** The unit's leader, or 0 if none is known. */
   readonly leaderServerId: number;
   readonly term: number;
   readonly commitIndex: number;
@@ -430,77 +515,100 @@ export interface TopologyUnit {
   readonly lastIndex: number;
   readonly executionDigest: string;
   readonly role: 'unspecified' | 'none' | 'follower' | 'candidate' | 'leader' | 'learner';
-  /** These servers vote, or are `standbys`. */
+  /** The unit's full members: the servers that vote, and the `standbys`. */
   readonly voters: readonly number[];
   /**
-   * These voters follow without a vote for now, because with it the loss of one zone could stop the
-   * unit. They take over the vote of a server that is removed, or away for long.
+   * Members that have no vote for now, because with it the loss of one zone could stop the unit. A
+   * standby takes over the vote of a server that is removed, or down for long.
    */
   readonly standbys: readonly number[];
-  /** These servers are catching up before they become voters. */
+  /** Servers that are catching up before they become voters. */
   readonly learners: readonly number[];
-  /** The cluster version that the unit applies. */
+  /** The cluster version (of behaviour and file formats) that is in force in the unit. */
   readonly ruleVersion: number;
   /**
-   * After this log index the replica was first found to differ from its leader's. It is 0 if it
-   * never was.
+   * The log index at which this replica's state was first found to differ from its leader's, or 0
+   * if it never was.
    */
   readonly differsIndex: number;
   /**
-   * Counts the transfers, including refused ones, that the answering server has applied as the
-   * unit's leader since its start.
+   * The number of transfers, including refused ones, that the answering server has applied as the
+   * unit's leader since it started.
    */
   readonly transfersLed: number;
-  /** Counts the requests of the answering server that the unit's leader has not answered. */
+  /** The number of the answering server's requests that are waiting for the unit's leader. */
   readonly unansweredRequests: number;
   /**
-   * Counts the transfers on their way from this unit to another, as this replica knows them.
-   * `openCrossings` lists them.
+   * The number of unfinished transfers from this unit to another, according to this replica. The
+   * method `openCrossings` lists them.
    */
   readonly openCrossings: number;
   readonly oldestCrossingAgeMs: number;
   /**
-   * The reason why the answering server books nothing in this unit for now, or takes no entries
-   * from its leader. It is empty if it does.
+   * Why the answering server has paused booking or replicating this unit, such as `disk full`.
+   * Empty if it has not.
    */
   readonly standstill: string;
   /**
-   * The unit's newest booked time is ahead of the answering server's clock by this much. It is 0 if
-   * it is not ahead.
+   * How far the unit's newest timestamp is ahead of the answering server's clock, or 0 if it is not
+   * ahead.
    */
   readonly timeAheadMs: number;
-  /** What the answering server has found corrupt in its books of the unit, until it has new ones. */
+  /**
+   * The corruption that the answering server has found in its database of the unit, until it has
+   * fetched a new one.
+   */
   readonly corruption?: string;
-  /** This is there while the answering server receives a snapshot of the unit's books. */
+  /**
+   * The progress of a snapshot of the unit. Present only while the answering server is receiving
+   * one.
+   */
   readonly snapshot?:
     | {
         readonly fromServerId: number;
         readonly bytesPerSecond: number;
-        /** This is 0 while there is no estimate. */
+        /** The estimated time to completion, or 0 while there is no estimate. */
         readonly secondsLeft: number;
       }
     | undefined;
 }
 
-/** An extrapolation from the growth of a server's replicas. */
+/** How long a server's disk and memory will last, extrapolated from the growth of its replicas. */
 export interface Forecast {
-  /** Growth has been measured for this long. 0 means that it is not known yet. */
+  /** The period over which growth was measured. 0 if it is not known yet. */
   readonly measuredMs: number;
-  /** Null if the replicas do not grow, or their growth is not known yet. */
+  /**
+   * Days until the disk is full. Null if the replicas do not grow, or their growth is not known
+   * yet.
+   */
   readonly diskDays: number | null;
-  /** Free space beyond the reserve, and the free pages inside books and audit logs. */
+  /**
+   * Usable disk space: free space beyond the reserve, plus the free pages inside the units'
+   * databases and audit logs.
+   */
   readonly diskRoomBytes: number;
   readonly diskBytesPerDay: number;
-  /** Days until new accounts get `memory_full`: 0 if they do now, and null as for the disk. */
+  /**
+   * Days until new accounts are refused with `memory_full`, or 0 if they are now. Null if there is
+   * no growth, or it is not known yet.
+   */
   readonly memoryDays: number | null;
   readonly memoryBytes: number;
-  /** The accounts in all of the server's replicas. From `accountsMax` on, new ones are refused. */
+  /**
+   * The number of accounts in all of the server's replicas. From `accountsMax` on, new ones are
+   * refused.
+   */
   readonly accounts: number;
   readonly accountsMax: number;
-  /** The pages in use of all books and audit logs of the server. */
+  /** The size of all the server's unit databases and audit logs, without free pages. */
   readonly replicaBytes: number;
-  /** An empty server would need about this long to receive them. */
+  /**
+   * The estimated time that an empty server would need to receive all of this server's replicas.
+   */
   readonly replicaSeconds: number;
-  /** False if the server has not received a large replica yet, so that the rate is assumed. */
+  /**
+   * Whether `replicaSeconds` is based on a measured transfer rate. False if the rate is assumed,
+   * because the server has not received a large replica yet.
+   */
   readonly isReplicaRateMeasured: boolean;
 }

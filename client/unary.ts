@@ -24,7 +24,7 @@ import {
 import { TIMER_MS_MAX } from './options.ts';
 import type { Servers } from './servers.ts';
 
-/** A timer may fire this long before its time. */
+/** How much earlier than its due time a timer may fire. */
 const TIMER_EARLY_MS = 5;
 const BATCHES = /Ledger\/Create(Transfers|Accounts)$/;
 
@@ -41,25 +41,27 @@ export interface UnaryCall<T> {
   readonly path: string;
   readonly message: Buffer;
   /**
-   * The call may change the books, so that after a try without an answer nobody knows whether it
-   * did.
+   * Whether the call may change state, so that an unanswered attempt leaves its outcome unknown.
    */
   readonly writes: boolean;
-  /** Throws if the response is none that an Evenkeel server gives. */
+  /** Decodes the response. Throws if it is malformed. */
   readonly decode: (response: Buffer) => T;
-  /** Tries of a call end after so many, even if there is time for more. */
+  /** The maximum number of attempts, even if there is time for more. Unlimited if undefined. */
   readonly triesMax?: number | undefined;
-  /** A healthy server may work on it for so long, which does not count as a stall. */
+  /** The time that a healthy server may need for this call. It is added to the stall timeout. */
   readonly workMs?: number;
-  /** A try that has begun may outlast the retry window. */
+  /** Whether an attempt that has begun may outlast the retry window. */
   readonly isPatient?: boolean;
-  /** The caller's `traceparent`, or ''. */
+  /** The caller's W3C `traceparent`, or ''. */
   readonly trace?: string;
-  /** Called in every try. */
+  /** Called just before each attempt is sent. */
   readonly onSent?: (() => void) | undefined;
 }
 
-/** Sends one request, and gives the response of whichever server answers. */
+/**
+ * Sends one request and returns the decoded response. Retries with failover and backoff until a
+ * server responds, the error is final, or the retry window ends.
+ */
 export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promise<T> {
   const { servers, stallTimeoutMs, turns, signal } = options;
   const deadlineMs = performance.now() + options.retryWindowMs;
@@ -99,9 +101,9 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
       }
       end = answer.end;
     } else turns.leave(null);
-    // The bank asks for the caller's rights again at each of its steps.
+    // A Bank call is authorized again at each of its steps, so a refusal may come after a booking.
     mayBeDone ||= call.path.includes('.Bank/') && isOwnRefusal(end) && !isUnbegun(end);
-    // New credentials get one try, at the same server.
+    // Renewed credentials get one retry, at the same server.
     isRenewed = !isRenewed && end.isRenewable === true;
     if (isRenewed) {
       failures -= 1;
@@ -110,7 +112,8 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
     const final = finalError(end, address, call.writes && mayBeDone);
     if (final !== null && !servers.mayKnowKey(end, failures)) throw final;
     const reason = servers.explained(reasonOf(address, end));
-    // A try that the deadline has cut short says less than the one that left the outcome unknown.
+    // Keep the reason of the attempt that left the outcome unknown: it says more than one that the
+    // deadline cut short.
     const isCutShort = performance.now() >= deadlineMs - TIMER_EARLY_MS;
     if (!(call.writes && mayBeDone && isCutShort)) lastReason = reason;
     mayBeDone ||= !isUnbegun(end);
@@ -118,7 +121,7 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
     const distrust = servers.distrust(failures + 1);
     if (distrust !== null) throw gaveUp(call.writes && mayBeDone, distrust);
     const delayMs = servers.delayMs(failures + 1, end.retryAfterMs);
-    // A write that is cut off has an unknown outcome, so no retry risks that with too little time.
+    // A write that is cut off has an unknown outcome, so don't retry it with too little time left.
     const tryMs = call.writes && !mayBeDone ? Math.min(TRY_MS_MIN, options.retryWindowMs / 4) : 0;
     const isLast =
       failures + 1 === call.triesMax ||
@@ -132,8 +135,8 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
 }
 
 /**
- * Waits until the connection is open, at most until `deadlineMs` on the clock of performance.now()
- * or until the signal is aborted. Gives null if it is.
+ * Waits until the connection is open, and then returns null. Returns the failure instead if opening
+ * fails, the signal is aborted, or `deadlineMs` passes on the clock of performance.now().
  */
 export async function opened(
   connection: Connection,
@@ -159,6 +162,7 @@ export async function opened(
   }
 }
 
+/** The result of one attempt: the decoded response, or how the call failed. */
 export type Answer<T> = { readonly value: T } | { readonly end: CallEnd };
 
 function once<T>(

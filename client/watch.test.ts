@@ -60,7 +60,7 @@ function sendTo(call: Call, ...servers: { address: string }[]): void {
   call.emit('error', { code: status.UNAVAILABLE, details: 'no_copy: not here', metadata });
 }
 
-it('gives batches that say when the watch has caught up, and when it has lost a server', async () => {
+it('yields batches that report when the watch has caught up, and when it has lost a server', async () => {
   const first = await serve((_, call) => {
     send(call, 1, 2);
     call.write(encode('WatchEventsResponse', { caughtUp: true }));
@@ -93,7 +93,7 @@ it('takes batches from a newer server if the first is too old for them', async (
 });
 
 describe('watching a unit that lives elsewhere', () => {
-  it('follows it over servers that the client was not given, and calls none failed', async () => {
+  it('follows redirects to servers outside its addresses, and reports none as failed', async () => {
     const last = await serve((request, call) => send(call, afterOf(request) + 1, 6));
     const holder = await serve((_, call) => {
       send(call, 1, 3);
@@ -115,7 +115,7 @@ describe('watching a unit that lives elsewhere', () => {
 });
 
 describe('watching', () => {
-  it('gives what comes, from where it was told to begin', async () => {
+  it('yields the events from the requested start', async () => {
     const server = await serve((request, call) => {
       expect(request).toMatchObject({ unit: 1, afterTimestamp: 4n });
       send(call, 5, 7);
@@ -162,7 +162,7 @@ describe('watching', () => {
     expect(await taking).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  it('ends when its reader breaks off or its signal is aborted, and tells the server', async () => {
+  it('ends when its reader stops or its signal is aborted, and cancels the stream', async () => {
     let cancelled = 0;
     const server = await serve((_, call) => {
       call.on('cancelled', () => {
@@ -180,7 +180,7 @@ describe('watching', () => {
     for await (const _ of client.watch({ unit: 1, signal: aborting.signal })) throw new Error('?');
   });
 
-  it('lets the server wait while its reader does', async () => {
+  it('applies backpressure to the server while its reader is slow', async () => {
     let written = 0;
     const server = await serve((_, call) => {
       const write = () => {
@@ -241,7 +241,7 @@ describe('reads of all pages', () => {
     ]);
   });
 
-  it('stop at the limit, and refuse one that is none', async () => {
+  it('stop at the limit, and refuse an invalid one', async () => {
     const server = await serve();
     const limits: unknown[] = [];
     server.unary.GetAccountTransfers = (request) => {

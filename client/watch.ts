@@ -12,18 +12,23 @@ import type { EventBatch, NoteWatchOptions, WatchOptions } from './read-types.ts
 import { opened, type UnaryOptions } from './unary.ts';
 
 const PATH = '/evenkeel.v1.Ledger/WatchEvents';
-/** This many messages may wait for their reader. The server must then wait as well. */
+/**
+ * The number of batches buffered for a slow reader, at which the stream is paused (backpressure).
+ */
 const WAITING_MAX = 4;
-/** A stream of this length was served, though the server may have had nothing to send. */
+/**
+ * A stream that stayed open for this time counts as healthy, even if the server had nothing to
+ * send.
+ */
 const SERVED_MS = 1_000;
-/** At most this many of the servers that a refusal names are asked. A unit has no more copies. */
+/** The maximum number of servers to try from one redirect. No unit has more replicas. */
 const NAMED_MAX = 8;
 const TOO_OLD = "its release can't report when a watch has caught up, or has no notes: upgrade it";
 
 /**
- * Gives the events of one unit, whichever server sends them. When a server is lost, the next one
- * continues after the last event, so that no event is missing or comes twice. A server without the
- * unit names those that have it, which are asked next, also if the client was not given them.
+ * Streams the events of one unit, with failover. When a server is lost, the next one resumes after
+ * the last event's cursor, so that no event is missed or repeated. A server without a replica of
+ * the unit redirects to those that have one, even if they are not among the client's addresses.
  */
 export class EventStream {
   readonly #options: UnaryOptions;
@@ -36,7 +41,10 @@ export class EventStream {
   #error: Error | null = null;
   readonly #ending = new AbortController();
   readonly #forgetSignals: readonly (() => void)[];
-  /** The last time at which a server was serving. */
+  /**
+   * When a server last delivered a message, or kept a stream open for SERVED_MS. The retry window
+   * counts from here.
+   */
   #servedMs = performance.now();
 
   constructor(options: UnaryOptions, watch: WatchOptions, { tellsCaughtUp = false } = {}) {
@@ -49,7 +57,7 @@ export class EventStream {
     else this.#run().catch((error: Error) => this.#fail(error));
   }
 
-  /** Gives the next events once there are some, or null after the stream was closed. */
+  /** Waits for the next batch of events. Returns null once the stream is closed and drained. */
   async next(): Promise<EventBatch<WatchedEvent> | null> {
     while (this.#waiting.length === 0) {
       if (this.#error !== null) throw this.#error;
@@ -80,7 +88,7 @@ export class EventStream {
     let order = servers.route.from(servers.route.member(false));
     let isRenewed = false;
     let failures = 0;
-    /** These are asked before the next of the client's own addresses. */
+    /** Redirect targets, which are tried before the next of the client's own addresses. */
     let named: readonly string[] = [];
     while (!this.#closed) {
       const isNamed = named.length > 0;
@@ -93,7 +101,7 @@ export class EventStream {
       if (this.#closed) return;
       const wasServed = this.#servedMs >= startedMs;
       if (end.servers === undefined) this.#isResumed = true;
-      // New credentials get one try, at the same server.
+      // Renewed credentials get one retry, at the same server.
       isRenewed = (wasServed || !isRenewed) && end.isRenewable === true;
       if (isRenewed) continue;
       const final = finalError(end, address);
@@ -106,7 +114,8 @@ export class EventStream {
         if (!isNamed) order = servers.route.from(address);
         failures = 0;
       }
-      // Servers that name each other must not keep the stream going round without a pause.
+      // A redirect from a redirect target is ignored unless that has served, so that servers which
+      // name each other can't cause a busy loop.
       const isHeeded = end.servers !== undefined && (wasServed || !isNamed);
       named = isHeeded ? end.servers.slice(0, NAMED_MAX) : named.slice(1);
       if (named.length > 0) continue;
@@ -120,7 +129,10 @@ export class EventStream {
     }
   }
 
-  /** Follows one stream from its beginning to its end. A named server never gets the other calls. */
+  /**
+   * Reads one server's stream until it ends. A redirect target is not recorded as healthy, so the
+   * client's other calls never move to it.
+   */
   #follow(connection: Connection, isNamed: boolean): Promise<CallEnd> {
     if (this.#closed) return Promise.resolve(unavailable('closed'));
     const openedMs = performance.now();
@@ -168,7 +180,10 @@ export class EventStream {
   }
 }
 
-/** The server doesn't know `tell_caught_up` or `notes`, but during an upgrade another one may. */
+/**
+ * Whether the server refused the watch because its release doesn't know `tell_caught_up` or
+ * `notes`. During an upgrade, another server may.
+ */
 function isTooOld({ code, details }: CallEnd): boolean {
   return code === GrpcStatus.invalidArgument && /unknown field [45]\b/.test(details);
 }

@@ -1,7 +1,10 @@
 import { constants } from 'node:http2';
 import { parseServers, Trailer } from '../../proto/trailers.ts';
 
-/** Node has such a type too, but the client's types must check without `@types/node`. */
+/**
+ * HTTP/2 headers or trailers. Node has such a type too, but the client's types must not need
+ * `@types/node`.
+ */
 export type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 /** The status codes of gRPC to which the client reacts. */
@@ -22,35 +25,46 @@ export const GrpcStatus = {
   unauthenticated: 16,
 } as const;
 
-/** Describes how a call ended. */
+/** How a gRPC call ended: its status, and what the trailers say about retrying. */
 export interface CallEnd {
   readonly code: number;
   readonly details: string;
-  /** No server has begun with what is unanswered, so the next try is as good as the first. */
+  /** Set if no server has started any of the unanswered requests, so that they can't be booked. */
   readonly unprocessed?: true;
-  /** The certificate that this connection has shown counts no longer. */
+  /**
+   * Set if the client certificate of this connection has ceased to be valid, so that a new
+   * connection is needed.
+   */
   readonly hasLapsed?: true;
-  /** The caller's token or certificate was refused, and the next try may show another. */
+  /** Set if the caller's token or certificate was refused, and a retry may present a newer one. */
   readonly isRenewable?: true;
-  /** No key of this server fits the token. Another server may have newer keys. */
+  /** Set if the server has no key to verify the token. Another server may have newer keys. */
   readonly isKeyUnknown?: true;
-  /** The server asks to wait at least this long before the next try. */
+  /** The delay that the server requests before the next attempt. */
   readonly retryAfterMs?: number;
-  /** Set if the server did nothing of the one request that this answers. */
+  /**
+   * Why the server did nothing of the request. On a stream it covers only the message that ended
+   * it.
+   */
   readonly nothingDone?: NothingDone;
-  /** Some steps of a call of the bank were booked before it failed. */
+  /** Set if a multi-step call of the Bank service booked some steps before it failed. */
   readonly isPartlyDone?: true;
-  /** On a stream this is the number of the message that ended it, counted from 0. */
+  /** On a stream: the number of the message that ended it, counted from 0. */
   readonly message?: number;
-  /** The server lacks what was asked for, and the servers at these addresses have it. */
+  /**
+   * A redirect: the addresses of servers that have the requested data, which this server does not.
+   */
   readonly servers?: readonly string[];
-  /** The read needs transfers that are archived up to this timestamp. */
+  /** Set if the read needs archived transfers: the timestamp up to which they are archived. */
   readonly horizon?: bigint;
 }
 
 export type NothingDone = 'overloaded' | 'disk_full' | 'other_cluster';
 
-/** These reasons are about the caller, and hold for all unanswered messages of a stream. */
+/**
+ * The error codes that refuse the caller rather than one request, and so apply to all unanswered
+ * messages of a stream.
+ */
 const REFUSALS = [
   'unauthenticated',
   'token_expired',
@@ -60,10 +74,13 @@ const REFUSALS = [
   'access_log_failed',
 ];
 
-/** Servers of 0.1.0 name the message that ends its stream in the text alone. */
+/**
+ * Matches the number of the message that ended a stream. Servers of release 0.1.0 report it only in
+ * the error text.
+ */
 const MESSAGE = /^message (\d+): /;
 
-/** Reads what a server says at the end of a call. */
+/** Parses a call's gRPC trailers. */
 export function endOfTrailers(trailers: Headers): CallEnd {
   const trailer = (name: string) => trailers[name]?.toString() ?? '';
   const numberIn = (text: string) => (/^\d+$/.test(text) ? Number(text) : undefined);
@@ -77,7 +94,7 @@ export function endOfTrailers(trailers: Headers): CallEnd {
     code: numberIn(trailer('grpc-status')) ?? GrpcStatus.unknown,
     details: text.replace(MESSAGE, ''),
     ...(retryAfterMs !== undefined && { retryAfterMs }),
-    // Answers give the number in 32 bits.
+    // Responses carry message numbers modulo 2^32.
     ...(message !== undefined && { message: message >>> 0 }),
     ...((nothingDone === 'overloaded' || nothingDone === 'disk_full') && { nothingDone }),
     ...(REFUSALS.includes(nothingDone) && { unprocessed: true }),
@@ -89,7 +106,7 @@ export function endOfTrailers(trailers: Headers): CallEnd {
   };
 }
 
-/** Tells an Evenkeel server's refusal of a caller from that of a proxy. */
+/** Whether a refusal of the caller came from an Evenkeel server, and not from a proxy. */
 export function isOwnRefusal({ details }: CallEnd): boolean {
   return REFUSALS.some((code) => details.startsWith(`${code}: `));
 }
@@ -106,24 +123,27 @@ export function unavailable(details: string): CallEnd {
   return { code: GrpcStatus.unavailable, details };
 }
 
-/** No server was asked at all. */
+/** Returns the failure of a call that no server has processed, which is safe to retry. */
 export function notAsked(details: string): CallEnd {
   return { code: GrpcStatus.unavailable, details, unprocessed: true };
 }
 
-/** The server is not one of the client's cluster, but the next address may be. */
+/**
+ * Returns the retryable failure for a server of another cluster. The next address may belong to the
+ * client's cluster.
+ */
 export function otherCluster(details: string): CallEnd {
   return { ...notAsked(details), nothingDone: 'other_cluster' };
 }
 
-/** Another program than an Evenkeel server has answered, or a broken server. */
+/** Returns the failure for a malformed response, from a broken server or from another program. */
 export function unreadable(details: string): CallEnd {
   return { code: GrpcStatus.internal, details: `bad answer: ${details}` };
 }
 
 /**
- * Gives the meaning of an HTTP status without a gRPC status, which comes from a proxy. The table is
- * gRPC's http-grpc-status-mapping.md.
+ * Maps an HTTP status without a gRPC status, which comes from a proxy, as in gRPC's
+ * http-grpc-status-mapping.md.
  */
 export function endOfHttpStatus(status: number): CallEnd {
   const details = `HTTP status ${status}`;
@@ -156,8 +176,8 @@ export function endOfHttpStatus(status: number): CallEnd {
 }
 
 /**
- * Gives the meaning of a reset stream without a gRPC status. The table is "Errors" in gRPC's
- * PROTOCOL-HTTP2.md.
+ * Maps the error code of an HTTP/2 stream that was reset without a gRPC status, as in "Errors" of
+ * gRPC's PROTOCOL-HTTP2.md.
  */
 export function endOfReset(http2Code: number): CallEnd {
   const details = `the stream was reset with HTTP/2 code ${http2Code}`;

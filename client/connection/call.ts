@@ -13,27 +13,30 @@ import type { Keepalive } from './keepalive.ts';
 
 export interface CallEvents {
   onMessage(message: Buffer): void;
-  /** Called once, and never before the caller has the call. No message follows. */
+  /** Called once when the call ends, and never from within its constructor. No message follows. */
   onEnd(end: CallEnd): void;
 }
 
 /** The part of a connection that its calls need. */
 export interface CallConnection {
   readonly keepalive: Keepalive;
-  /** Takes the server's headers, and its trailers. */
+  /** Receives the headers and the trailers of each response. */
   onHeaders(headers: http2.IncomingHttpHeaders): void;
-  /** Gives the reason why the connection has ended, or null while it stands. */
+  /** Returns why the connection was lost, or null while it is up. */
   lostReason(): string | null;
 }
 
-/** One gRPC call. Nothing here throws: every fault ends the call instead. */
+/**
+ * One gRPC call on an HTTP/2 stream. Its methods never throw: every failure is reported through
+ * `onEnd`.
+ */
 export class Call {
-  /** The server's headers, once they have come. */
+  /** The response headers. Empty until they arrive. */
   headers: http2.IncomingHttpHeaders = {};
   readonly #stream: ClientHttp2Stream | null;
   /**
-   * This is null once the call has ended. The stream lives until V8's next full collection, and would
-   * else keep the caller's answer alive.
+   * The caller's callbacks, or null once the call has ended. They are cleared because the stream
+   * lives until V8's next full collection, and would keep the response alive.
    */
   #events: CallEvents | null;
   readonly #connection: CallConnection;
@@ -42,7 +45,10 @@ export class Call {
   #readEnded = false;
   #isWaiting = false;
 
-  /** `open` throws if the connection takes no more calls. */
+  /**
+   * `open` creates the HTTP/2 stream. It may throw if the connection accepts no more calls, which
+   * ends this call.
+   */
   constructor(open: () => ClientHttp2Stream, events: CallEvents, connection: CallConnection) {
     this.#events = events;
     this.#connection = connection;
@@ -73,7 +79,7 @@ export class Call {
     return stream;
   }
 
-  /** Tells whether an answer is due. The silence of the server is watched only then. */
+  /** Sets whether a response is expected. The keepalive monitors the server only while one is. */
   set isWaiting(isWaiting: boolean) {
     if (this.#isWaiting === isWaiting || this.#events === null) return;
     this.#isWaiting = isWaiting;
@@ -81,17 +87,20 @@ export class Call {
     else this.#connection.keepalive.served();
   }
 
-  /** Writes one or more messages, each after its header. */
+  /** Writes one or more messages that already have their gRPC frame headers. */
   write(framed: Buffer): void {
     if (this.#events !== null) this.#stream?.write(framed);
   }
 
-  /** Tells the server that no message follows. Answers still come. */
+  /** Half-closes the stream: no further message is sent, but responses still arrive. */
   finish(): void {
     this.#stream?.end();
   }
 
-  /** Stops messages until `resume`, except for those that have arrived. The server notices it. */
+  /**
+   * Stops reading until `resume`, so that HTTP/2 flow control slows the server. Messages that were
+   * already read are still delivered.
+   */
   pause(): void {
     this.#stream?.pause();
   }
@@ -100,7 +109,7 @@ export class Call {
     this.#stream?.resume();
   }
 
-  /** Ends the call. None of its events is called any more. */
+  /** Cancels the call. None of its callbacks is called afterwards. */
   cancel(): void {
     this.isWaiting = false;
     this.#events = null;
@@ -116,7 +125,7 @@ export class Call {
       this.#status = endOfTrailers(headers);
       this.#maybeEnd();
     } else if (httpStatus !== undefined && httpStatus !== 200) {
-      // The body is a page for people.
+      // The body is only an error page, so it is not read.
       this.#end(endOfHttpStatus(httpStatus));
     } else if (httpStatus === 200 && !type?.startsWith('application/grpc')) {
       this.#end(unreadable(`HTTP status 200 with content type ${type}, which is not gRPC`));
@@ -137,7 +146,10 @@ export class Call {
     this.#events?.onMessage(message);
   };
 
-  /** Trailers and the end of the data come in either order. */
+  /**
+   * Ends the call once both the status and the end of the data have arrived, which happens in
+   * either order.
+   */
   #maybeEnd(): void {
     if (this.#readEnded && this.#status !== null) this.#end(this.#status);
   }

@@ -26,7 +26,7 @@ describe('frames', () => {
     expect(messages).toEqual(expected);
   });
 
-  it('that are compressed or monstrous are refused', () => {
+  it('that are compressed or oversized are refused', () => {
     const push = (...header: number[]) => new FrameReader().push(Buffer.from(header), () => {});
     expect(() => push(1, 0, 0, 0, 1)).toThrow('compressed');
     expect(() => push(0, 0xff, 0, 0, 0)).toThrow('message of');
@@ -57,7 +57,7 @@ describe('a connection', () => {
     return { connection, ended: ended.promise, unusable: () => unusable };
   }
 
-  /** Makes a call that nobody answers, and gives its end. */
+  /** Makes a call that nobody answers, and returns how it ended. */
   function ask({ connection }: { connection: Connection }, timeoutMs?: number): Promise<CallEnd> {
     return new Promise((resolve) => {
       const events = { onMessage: () => {}, onEnd: resolve };
@@ -83,7 +83,7 @@ describe('a connection', () => {
     expect([live.unusable(), live.connection.opened]).toEqual([0, true]);
   });
 
-  it('is kept when it was the client that stood still', async () => {
+  it('is kept when it was the client that paused', async () => {
     const live = await open((await liveServer()).address);
     void ask(live);
     await wait(SILENCE_MS);
@@ -170,7 +170,7 @@ describe('a connection', () => {
   });
 });
 
-/** A client that has been told its cluster asks no question before its first call. */
+/** A client that knows its cluster sends no health check before its first call. */
 function knownCluster(): OwnCluster {
   const cluster = new OwnCluster(undefined);
   cluster.learn('any', { 'evenkeel-cluster': 'known' });

@@ -15,45 +15,54 @@ import { type ClientTls, distrustOf } from './tls.ts';
 import type { ClientToken } from './token.ts';
 
 /**
- * This is gRPC over one HTTP/2 connection, with only what the client needs. Compared with grpc-js
- * it writes many messages at once, notices a lost server at once, and takes a fourth of the CPU for
- * a message.
+ * The HTTP/2 flow-control window: the bytes that a server may send before the client reads them.
  */
-
-/** A server may send this much before the client reads it. */
 const WINDOW_BYTES = 4 << 20;
-/** Every server answers this call at once, even if with an error. */
+/** The path of the gRPC health check, which every server answers at once, if only with an error. */
 const HEALTH_CHECK = '/grpc.health.v1.Health/Check';
+/** An encoded HealthCheckResponse with the status NOT_SERVING. */
 const NOT_SERVING = Buffer.from([0x08, 2]);
 
 export interface ConnectionOptions {
   readonly address: string;
   /**
-   * The machine must take the connection within this time. A machine that is gone, or a firewall,
-   * gives no answer to the attempt.
+   * The timeout for establishing the connection. A machine that is down, or a firewall, never
+   * answers the attempt.
    */
   readonly connectTimeoutMs: number;
-  /** A server that stands is judged by `Keepalive` with this time. */
+  /**
+   * The keepalive timeout: a server that leaves a ping unanswered for this time is considered dead.
+   */
   readonly silenceTimeoutMs: number;
   readonly pauses: PauseHistory<string>;
   readonly tls?: ClientTls | undefined;
   readonly token?: ClientToken | undefined;
   readonly cluster: OwnCluster;
-  /** The server has answered as the successor of the client's cluster. */
+  /**
+   * Called when the server turns out to belong to the successor of the client's cluster, after a
+   * disaster promotion.
+   */
   readonly onSucceeded: (succession: Succession) => void;
-  /** The server belongs to another cluster. */
+  /** Called when the server turns out to belong to another cluster. */
   readonly onForeign: (reason: string) => void;
-  /** Called when the opening is over. `distrust` says why the server is not believed, if so. */
+  /**
+   * Called when the connection attempt is over. `distrust` says why the server failed TLS
+   * verification, or is null.
+   */
   onTried?(distrust: string | null): void;
   /** Called once, when no new call may be started on this connection. */
   onUnusable(): void;
 }
 
+/**
+ * A minimal gRPC client over one HTTP/2 connection. Compared with grpc-js it writes many messages
+ * at once, notices a lost server at once, and takes a quarter of the CPU time per message.
+ */
 export class Connection {
   readonly #options: ConnectionOptions;
   /**
-   * The session never closes a socket whose other side is silent, so the connection does that
-   * itself.
+   * The underlying socket. It is destroyed explicitly, because the HTTP/2 session never closes one
+   * whose peer is silent.
    */
   readonly #socket: Socket;
   readonly #session: http2.ClientHttp2Session;
@@ -65,7 +74,10 @@ export class Connection {
   #usable = true;
   #isForeign = false;
   #distrust: string | null = null;
-  /** Only the first reason is the cause of the loss. */
+  /**
+   * Why the connection was lost, or null. Only the first reason is kept, because later ones are its
+   * effects.
+   */
   #lostReason: string | null = null;
 
   constructor(options: ConnectionOptions) {
@@ -82,8 +94,8 @@ export class Connection {
     this.#session = http2.connect(`${secure ? 'https' : 'http'}://${address}`, {
       createConnection: () => this.#socket,
       settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },
-      // `maxInFlight` and the callers' own batches bound the queue, so Node's default of 10 MB
-      // doesn't apply.
+      // `maxInFlight` and the callers' own batches bound the queue, so Node's default limit of 10
+      // MB is lifted.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
     });
     this.#pulse = new Keepalive({
@@ -105,8 +117,8 @@ export class Connection {
         clearTimeout(timer);
         if (!this.#usable) return;
         this.#session.setLocalWindowSize(WINDOW_BYTES);
-        // A machine takes connections even for a process that hangs. A server that lives speaks
-        // first.
+        // The kernel accepts connections even for a hung process, so the keepalive watches for the
+        // server's first SETTINGS frame.
         this.#pulse.wait();
       });
       this.#session.once('remoteSettings', () => {
@@ -147,22 +159,25 @@ export class Connection {
     return this.#options.address;
   }
 
-  /** Tells whether a call can start now. */
+  /** Whether a call can start now. */
   get opened(): boolean {
     if (this.#options.token?.isReady === false) return false;
     return this.#opened && !this.#session.closed && !this.#session.destroyed;
   }
 
   /**
-   * Rejects with the reason if the connection can't be opened. It may have ended again by the time
-   * this resolves.
+   * Waits until the connection is open and a token is ready, or rejects with the reason. The
+   * connection may be lost again by the time this resolves.
    */
   async open(): Promise<void> {
     await this.#opening;
     await this.#options.token?.ready();
   }
 
-  /** Rejects unless the server says in time that it is serving, or a proxy refuses the question. */
+  /**
+   * Runs a health check. Resolves if the server reports in time that it is serving, or if the
+   * caller is refused, as by a proxy. Rejects otherwise.
+   */
   async expectServing(): Promise<void> {
     await this.open();
     await new Promise<void>((resolve, reject) => {
@@ -186,12 +201,15 @@ export class Connection {
     });
   }
 
-  /** A health check may take this long. The pulse finds a silent server sooner. */
+  /** The timeout of a health check. The keepalive detects a silent server sooner. */
   get #questionMs(): number {
     return Math.min(2 * this.#options.connectTimeoutMs, TIMER_MS_MAX);
   }
 
-  /** Starts a call. The server is told `timeoutMs`. */
+  /**
+   * Starts a call. `timeoutMs` is only sent to the server, as `grpc-timeout`: the caller must
+   * enforce it.
+   */
   call(path: string, events: CallEvents, timeoutMs?: number, trace?: string): Call {
     const call = this.#call(path, events, timeoutMs, undefined, trace);
     call.isWaiting = true;
@@ -236,7 +254,10 @@ export class Connection {
     );
   }
 
-  /** Sees to it that the next try shows the newest token and certificate, if these were refused. */
+  /**
+   * After a refusal of the token or certificate, arranges for the next attempt to use the newest
+   * ones. Returns `end`, marked `isRenewable` if they may differ.
+   */
   #renewAfter(end: CallEnd, sentToken: string): CallEnd {
     if (end.hasLapsed) this.#retire();
     if (end.code !== GrpcStatus.unauthenticated) return end;
@@ -246,13 +267,16 @@ export class Connection {
     return token?.refused(sentToken) || hasNewFiles ? { ...end, isRenewable: true } : end;
   }
 
-  /** Calls under way may finish. */
+  /** Closes the connection gracefully: no new call starts, but those in flight may finish. */
   #retire(): void {
     this.#becomeUnusable();
     this.#session.close();
   }
 
-  /** The answer is a sign of life for the pulse, and its headers may name the cluster. */
+  /**
+   * Starts a health check. Its response counts as activity for the keepalive, and its headers may
+   * report the cluster id. `id` overrides the cluster id that is sent.
+   */
   #checkHealth(
     { onMessage = () => {}, onEnd = () => {} }: Partial<CallEvents> = {},
     meant?: string,
@@ -263,7 +287,10 @@ export class Connection {
     return call;
   }
 
-  /** A proxy may refuse or hold the question. Requests name their cluster in any case. */
+  /**
+   * Learns the server's cluster id from a health check, and then calls `open`. If a proxy refuses
+   * or stalls the check, it opens anyway, because each request carries the cluster id too.
+   */
   #askForCluster(open: () => void): void {
     const { cluster, onForeign } = this.#options;
     const onEnd = ({ code }: CallEnd) => {
@@ -284,7 +311,10 @@ export class Connection {
     }, this.#questionMs).unref();
   }
 
-  /** `callback` is called when the server is about to end. Calls under way may finish. */
+  /**
+   * Registers a callback for the server's GOAWAY, which announces a shutdown. Calls in flight may
+   * finish.
+   */
   onLeaving(callback: () => void): void {
     this.#onLeaving.add(callback);
   }
@@ -312,13 +342,16 @@ export class Connection {
   }
 }
 
-/** gRPC takes at most 8 digits. */
+/** Formats a `grpc-timeout` header, in seconds if the milliseconds exceed its limit of 8 digits. */
 function timeoutText(timeoutMs: number): string {
   const ms = Math.ceil(timeoutMs);
   return ms < 1e8 ? `${ms}m` : `${Math.ceil(ms / 1_000)}S`;
 }
 
-/** If all addresses of a name fail, Node reports that in an error without a text. */
+/**
+ * Returns an error's message. If all addresses of a host name fail, Node reports an AggregateError
+ * without a message of its own.
+ */
 function textOf(error: Error): string {
   if (error instanceof AggregateError) return error.errors.map(textOf).join('; ');
   return error.message;

@@ -1,10 +1,11 @@
+/** The size of a gRPC message's prefix: a compression flag and a 32-bit length. */
 export const HEADER_BYTES = 5;
-/** A longer response is taken for garbage. */
+/** The maximum size of a response message. A longer one is treated as garbage. */
 const MESSAGE_BYTES_MAX = 16 << 20;
 
-/** Cuts a stream of bytes into messages. */
+/** Splits a byte stream into length-prefixed gRPC messages. */
 export class FrameReader {
-  /** The chunks of a long message are put together only once all have come. */
+  /** The chunks of an incomplete message. They are concatenated only once all have arrived. */
   #chunks: Buffer[] = [];
   #missingBytes = 0;
 
@@ -28,7 +29,7 @@ export class FrameReader {
   }
 }
 
-/** Puts a message after its header. */
+/** Returns the message with its 5-byte gRPC prefix. */
 export function frame(message: Uint8Array): Buffer {
   const framed = Buffer.allocUnsafe(HEADER_BYTES + message.length);
   framed.set(message, HEADER_BYTES);

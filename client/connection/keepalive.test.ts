@@ -5,8 +5,8 @@ import { Keepalive } from './keepalive.ts';
 const SILENCE_MS = 1_000;
 
 /**
- * Starts the pulse of a server that answers pings or does not. `seen` has everything that has
- * happened, in order.
+ * Starts the keepalive for a server that may or may not answer pings. `seen` records everything
+ * that happens, in order.
  */
 function start() {
   const seen: string[] = [];
@@ -51,11 +51,11 @@ afterEach(() => {
 
 async function beats(count: number): Promise<void> {
   await vi.advanceTimersByTimeAsync((count * SILENCE_MS) / 2);
-  // The timer leaves some work to the next turn.
+  // The timer defers some work to the next event-loop iteration.
   await vi.advanceTimersByTimeAsync(1);
 }
 
-describe('the pulse of a connection', () => {
+describe('the keepalive of a connection', () => {
   it('sends no ping while nobody waits', async () => {
     const { keepalive, seen } = start();
     await beats(100);
@@ -75,7 +75,7 @@ describe('the pulse of a connection', () => {
     expect(seen).toEqual(['ping', 'dead']);
   });
 
-  it('takes whatever comes for a sign of life', async () => {
+  it('treats any received byte as a sign of life', async () => {
     const { keepalive, seen, server, socket } = start();
     server.isAlive = false;
     keepalive.wait();
@@ -96,7 +96,7 @@ describe('the pulse of a connection', () => {
     expect(seen).toEqual([...three, ...three, 'ping', 'ping']);
   });
 
-  it('is content with a busy server, which answers pings and no calls', async () => {
+  it('accepts a busy server, which answers pings and no calls', async () => {
     const { keepalive, seen, server } = start();
     server.answersCalls = false;
     keepalive.wait();

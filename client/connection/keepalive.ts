@@ -2,36 +2,43 @@ import type { ClientHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { PauseHistory } from '../../proto/flow/pause-history.ts';
 
-/** The answer to a ping may take this many beats. */
+/**
+ * The number of timer beats in the silence timeout. A ping that stays unanswered for these beats
+ * means a dead server.
+ */
 const BEATS_SILENT_MAX = 2;
 
 /**
- * Servers and proxies with the gRPC core hang up if a fourth ping comes before they have answered a
- * call, and so does grpc-go: `too_many_pings`.
+ * The maximum number of pings between two responses. On a fourth, servers and proxies built on gRPC
+ * core or grpc-go disconnect with `too_many_pings`.
  */
 const PINGS_PER_ANSWER_MAX = 3;
 
 export interface KeepaliveOptions {
   readonly session: Pick<ClientHttp2Session, 'destroyed' | 'ping'>;
   readonly socket: Pick<Socket, 'bytesRead'>;
+  /** The server is dead if a ping gets no reply, and no byte arrives, for this time. */
   readonly silenceTimeoutMs: number;
-  /** The rhythm of this server, which outlives its connections. */
+  /**
+   * The servers' recent pauses by address, kept across connections. They extend the timeout by up
+   * to 3 s.
+   */
   readonly pauses: PauseHistory<string>;
   readonly address: string;
-  /** Asks something that any server answers at once, whatever the answer is. */
+  /** Sends a trivial call. Its response resets the server's count towards `too_many_pings`. */
   readonly ask: () => void;
   readonly onDead: () => void;
 }
 
 /**
- * Tells a dead server from a slow one.
+ * An HTTP/2 keepalive, which distinguishes a dead server from a slow one.
  *
- * A server is dead if somebody waits for it, and a ping stays unanswered for `silenceTimeoutMs`
- * without a single byte in between. A server that has often been silent for longer, and yet lived,
- * gets more time.
+ * A server is dead if a call is waiting for it, and a PING stays unanswered for `silenceTimeoutMs`
+ * without a single byte arriving. The timeout is adaptive: a server that has often paused and then
+ * continued gets more time.
  *
- * Even the busiest server answers pings, so a server that does so is at worst slow. Callers judge
- * by themselves how long they wait for its answers. While nobody waits there are no pings.
+ * Even the busiest server answers pings, so one that does is at worst slow, and callers apply their
+ * own timeouts. No pings are sent while no call is waiting.
  */
 export class Keepalive {
   readonly #options: KeepaliveOptions;
@@ -46,24 +53,25 @@ export class Keepalive {
     this.#options = options;
   }
 
-  /** Call this when one more caller waits for the server. */
+  /** Registers one more call that is waiting for the server, and starts monitoring. */
   wait(): void {
     this.#waiting += 1;
     this.#timer ??= setInterval(
-      // Data that came while this process itself was stuck is read before the server is judged.
+      // Check only after pending I/O, so that data which arrived while this process was paused
+      // counts.
       () => setImmediate(() => this.#beat()),
       this.#options.silenceTimeoutMs / BEATS_SILENT_MAX,
     ).unref();
   }
 
-  /** Call this when a caller has its answer. */
+  /** Unregisters a waiting call. Monitoring stops once there is none. */
   served(): void {
     this.#waiting -= 1;
   }
 
   /**
-   * Call this when headers or a message of a call have come. The server then counts pings from 0
-   * again.
+   * Records that headers or data of a response have arrived, which resets the server's count of
+   * pings.
    */
   answered(): void {
     this.#pings = 0;
@@ -75,8 +83,8 @@ export class Keepalive {
   }
 
   /**
-   * Beats are counted instead of timed, so that those that this process has missed are no silence
-   * of the server.
+   * Runs one periodic check: declares the server dead, or pings it. Silence is counted in beats
+   * rather than in elapsed time, so that a pause of this process is not blamed on the server.
    */
   #beat(): void {
     if (this.#timer === null) return;
@@ -103,7 +111,7 @@ export class Keepalive {
     session.ping(() => {
       this.#isPinging = false;
     });
-    // Without an answer to some call no more pings are allowed, so one is made for that.
+    // No further ping is allowed until some call gets a response, so send one.
     if (this.#pings === PINGS_PER_ANSWER_MAX) ask();
   }
 }

@@ -16,7 +16,10 @@ const NAMES = [...PARTS.flatMap((part) => [part, `${part}File`]), 'serverName'];
 
 type Part = (typeof PARTS)[number];
 
-/** Whom a client trusts, and what it shows. */
+/**
+ * A client's TLS configuration: the CAs that it trusts, and its own certificate. Files are reloaded
+ * when they change.
+ */
 export class ClientTls {
   readonly #options: TlsOptions;
   #pems = '';
@@ -28,12 +31,15 @@ export class ClientTls {
     this.#context = this.#read();
   }
 
-  /** Gives what the files hold now. It is the same object until they change. */
+  /**
+   * Returns the TLS context for the files' current content, or the last valid one. It is the same
+   * object until they change.
+   */
   context(): SecureContext {
     try {
       this.#context = this.#read();
     } catch {
-      // A new pair may be half written, and the old one still serves.
+      // A new certificate and key may be half written, so keep the old ones.
     }
     return this.#context;
   }
@@ -43,9 +49,10 @@ export class ClientTls {
     return {
       secureContext: this.context(),
       ALPNProtocols: ['h2'],
-      // NODE_TLS_REJECT_UNAUTHORIZED must not hand tokens and payments to strangers.
+      // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED can't send tokens and payments to an
+      // impostor.
       rejectUnauthorized: true,
-      // A handshake may name no IP address (RFC 6066), but a certificate may.
+      // SNI must not contain an IP address (RFC 6066), but a certificate may.
       ...(isIP(name) === 0 && { servername: name }),
       checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
     };
@@ -57,7 +64,7 @@ export class ClientTls {
     if (pems === this.#pems) return this.#context;
     if (ca !== undefined) this.#try('ca', NO_CERTIFICATE, () => new X509Certificate(ca));
     if (cert !== undefined) this.#try('cert', NO_CERTIFICATE, () => new X509Certificate(cert));
-    // An intermediate CA is trusted by itself, as it is by servers.
+    // An intermediate CA is trusted without its root, as it is by servers.
     const rules = { minVersion: 'TLSv1.3', allowPartialTrustChain: true } as const;
     const context = this.#try('key', NO_KEY, () =>
       createSecureContext({ ca, cert, key, ...rules }),
@@ -91,7 +98,10 @@ export class ClientTls {
 const NO_CERTIFICATE = 'holds no certificate in PEM';
 const NO_KEY = "must hold the certificate's own key, in PEM without a passphrase";
 
-/** An unknown name is refused: after a slip in `caFile` every public CA would be trusted. */
+/**
+ * Validates and copies the TLS options. Unknown names are refused, because with a misspelt `caFile`
+ * every public CA would be trusted.
+ */
 function checked(options: TlsOptions): TlsOptions {
   const wrong = (text: string) => new ClientError('invalid_argument', `tls: ${text}`);
   if (typeof options !== 'object' || options === null)
@@ -108,10 +118,13 @@ function checked(options: TlsOptions): TlsOptions {
   return { ...options };
 }
 
-/** OpenSSL reads the first bytes of a server without TLS in one of these ways. */
+/** The OpenSSL error codes that result from connecting to a server without TLS. */
 const NOT_TLS = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
 
-/** Says why a server has not proved who it is, or gives null if the error is of another kind. */
+/**
+ * Returns why the server failed TLS verification, with advice, or null if the socket error is of
+ * another kind.
+ */
 export function distrustOf(
   socket: Socket,
   { code = '', message }: NodeJS.ErrnoException,
@@ -123,6 +136,6 @@ export function distrustOf(
     code === 'ERR_TLS_CERT_ALTNAME_INVALID'
       ? 'connect by a name that the certificate contains'
       : 'it must be valid now, and of a CA that this client was given';
-  // After a semicolon Node advises to trust the CAs of the system.
+  // Node's text after the semicolon advises trusting the system's CAs, so it is cut off.
   return `its certificate is not trusted (${message.split(';')[0]}): ${advice}`;
 }

@@ -3,7 +3,10 @@ import type { ClientOptions } from '../options.ts';
 
 type Given = NonNullable<ClientOptions['token']>;
 
-/** The token that all calls of a client send. */
+/**
+ * The bearer token that all calls of a client send: a fixed string, or the cached result of the
+ * user's function.
+ */
 export class ClientToken {
   readonly #given: Given;
   readonly #timeoutMs: number;
@@ -11,7 +14,10 @@ export class ClientToken {
   #isReady = false;
   #fetching: Promise<void> | null = null;
 
-  /** A function that takes longer than `timeoutMs` has failed, and is called again. */
+  /**
+   * `source` is the token or a function that returns it. A call of the function fails after
+   * `timeoutMs`, and the next attempt calls it again.
+   */
   constructor(given: Given, timeoutMs: number) {
     this.#given = given;
     this.#timeoutMs = timeoutMs;
@@ -26,7 +32,10 @@ export class ClientToken {
     return this.#isReady;
   }
 
-  /** Resolves once there is a token to send. All who wait share one call of the function. */
+  /**
+   * Resolves once there is a token to send. Concurrent callers share one call of the token
+   * function.
+   */
   async ready(): Promise<void> {
     if (this.#isReady || typeof this.#given !== 'function') return;
     this.#fetching ??= this.#fetch(this.#given).finally(() => {
@@ -35,7 +44,9 @@ export class ClientToken {
     await this.#fetching;
   }
 
-  /** Call this when a server has refused `text`. Tells whether there may be another token. */
+  /**
+   * Records that a server has refused the token `text`. Returns whether a new one can be fetched.
+   */
   refused(text: string): boolean {
     if (typeof this.#given !== 'function') return false;
     if (text === this.#text) this.#isReady = false;

@@ -7,8 +7,8 @@ import { Worker } from 'node:worker_threads';
 export type Defer = (cleanup: () => void) => void;
 
 /**
- * Starts a server that behaves like a machine without power, or behind a firewall. Its queue is
- * full, so that it gives no answer to connection attempts.
+ * Starts a server that behaves like a machine without power, or behind a firewall: its accept queue
+ * is full, so connection attempts get no reply.
  */
 export async function swallowingServer(defer: Defer): Promise<string> {
   const worker = new Worker(
@@ -22,7 +22,7 @@ export async function swallowingServer(defer: Defer): Promise<string> {
   );
   defer(() => void worker.terminate());
   const [port] = (await once(worker, 'message')) as [number];
-  // The kernel accepts one more connection than it was told.
+  // The kernel accepts one more connection than the backlog.
   for (let taken = 0; taken < 2; taken += 1) {
     const socket = connect(port, '127.0.0.1');
     defer(() => socket.destroy());

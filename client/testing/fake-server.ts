@@ -13,7 +13,7 @@ import { decode, encode, type Plain, toBytes } from './schema.ts';
 
 type Unary = (request: Plain) => Plain;
 
-/** The servers of one cluster share the ids that are booked, with their timestamps. */
+/** The state that the fake servers of one cluster share: the booked ids, with their timestamps. */
 export class FakeBooks {
   readonly booked = new Map<bigint, number>();
   /** Counts how often each id was sent to any server. */
@@ -47,16 +47,19 @@ export class FakeServer {
   readonly books: FakeBooks;
   /** Maps the name of each unary call to its answer. */
   readonly unary: Record<string, Unary> = {};
-  /** While this is set the server books, but answers only after `speak`. */
+  /** While set, the server books requests but withholds its responses until `speak`. */
   silent = false;
-  /** The server books these transfers, but never answers them. */
+  /** Selects transfers that the server books but never answers. */
   withholds: (transfer: Plain) => boolean = () => false;
   readonly #withheld: (() => void)[] = [];
-  /** Ends the stream at the first message for which this gives an error. */
+  /** Ends the stream at the first message for which this returns an error. */
   refuse: (transfer: Plain) => StreamError | null = () => null;
   /** Serves a WatchEvents stream. */
   watch: (request: Plain, call: ServerWritableStream<Buffer, Buffer>) => void = () => {};
-  /** The server says that it takes bundles, though it answers only their first transfers. */
+  /**
+   * Whether the server announces support for coalesced requests. It answers only their first
+   * transfers.
+   */
   offersBundles = false;
   streams = 0;
   received = 0;
@@ -120,7 +123,7 @@ export class FakeServer {
     this.#server?.forceShutdown();
   }
 
-  /** Ends as planned: requests under way are answered. */
+  /** Shuts down gracefully: requests in flight are answered. */
   leave(): Promise<void> {
     return new Promise((resolve) => {
       this.#server!.tryShutdown(() => resolve());

@@ -37,7 +37,7 @@ function bigints(value: unknown, key = ''): unknown {
   return /[Tt]imestamp|_64$/.test(key) ? BigInt(value as string) : value;
 }
 
-/** Gives big-endian bytes without leading zeros. */
+/** Returns the value as big-endian bytes without leading zeros. */
 export function toBytes(value: bigint): Uint8Array {
   const bytes: number[] = [];
   for (; value > 0n; value >>= 8n) bytes.unshift(Number(value & 0xffn));

@@ -3,9 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const KINDS = ['uncaughtException', 'unhandledRejection'] as const;
 
 /**
- * Collects errors that are thrown outside of all promises, and rejections that nobody looks at.
- * Both would end a user's process. The function that this returns stops collecting, and gives what
- * there was.
+ * Collects uncaught exceptions and unhandled rejections, which would end a user's process. The
+ * returned function stops collecting, and resolves to their stack traces.
  */
 export function collectStrays(): () => Promise<string[]> {
   const strays: string[] = [];
@@ -13,7 +12,7 @@ export function collectStrays(): () => Promise<string[]> {
   const others = KINDS.map((kind) => process.rawListeners(kind) as (() => void)[]);
   for (const kind of KINDS) process.removeAllListeners(kind).on(kind, note);
   return async () => {
-    // Node reports them one turn later.
+    // Node reports them one event-loop iteration later.
     await sleep(10);
     KINDS.forEach((kind, i) => {
       process.removeAllListeners(kind);
