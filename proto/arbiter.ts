@@ -1,5 +1,6 @@
 /**
- * The servers check a bucket for at most this long before it becomes the arbiter, so the caller must
- * wait longer. It is more than the check's requests can take one after the other.
+ * The longest time that servers test a storage bucket before it becomes the arbiter (the
+ * tie-breaker between two cities). It exceeds the sum of the test's request timeouts. The caller
+ * must wait longer.
  */
 export const PROBE_MS_MAX = 40_000;

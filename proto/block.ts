@@ -1,14 +1,23 @@
-/** Client, server and console share these facts about blocks. */
+/** Constants and helpers for account blocks (freezes), shared by client, server and console. */
 import { TransferFlag } from './evenkeel/v1/ledger_pb.ts';
 
-/** Blocks and the spread account that they stand against have this code. */
+/**
+ * The `code` of transfers that block (freeze) an account, and of the contra account that they
+ * credit.
+ */
 export const BLOCK_CODE = 65_535;
-/** That account's id has this in its bits 32 to 63, and the number of its ledger below. */
+/**
+ * Bits 32 to 63 of the id of a ledger's contra account for blocks (freezes). The bits below hold
+ * the ledger's number.
+ */
 export const BLOCK_ACCOUNT_MARK = 0xb10c_b10c;
 
 type BlockedSides = 'debits' | 'credits' | 'both' | 'amount';
 
-/** Tells what a transfer with these flags blocks or unblocks. Null means that it does neither. */
+/**
+ * Returns what a transfer with these flags blocks (freezes) or unblocks, or null if it does
+ * neither.
+ */
 export function blockedSidesOf(flags: number): BlockedSides | null {
   if ((flags & TransferFlag.BLOCKING_AMOUNT) !== 0) return 'amount';
   const credits = (flags & TransferFlag.BLOCKING_CREDIT) !== 0;

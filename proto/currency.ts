@@ -1,6 +1,8 @@
 import { isoScale } from './iso-4217.ts';
 
-/** Every form of a ledger's definition has these fields. `currency` is the ledger's name. */
+/**
+ * The fields of a ledger's definition that determine its currency. `currency` is the ledger's name.
+ */
 export interface Denominated {
   readonly currency: string;
   readonly scale: number;
@@ -8,8 +10,8 @@ export interface Denominated {
 }
 
 /**
- * Gives the ISO 4217 code of a ledger, or null if it has none. Without a `currencyCode` the name may
- * tell it: EUR, EUR-4 with four decimals, or minibank-CNY with the decimals of CNY.
+ * Returns a ledger's ISO 4217 code, or null if it has none. Without a `currencyCode` it is inferred
+ * from a name such as EUR, EUR-4 (at scale 4), or minibank-CNY (at the scale of CNY).
  */
 export function currencyCodeOf({
   currency: name,
@@ -24,7 +26,10 @@ export function currencyCodeOf({
   return last !== undefined && isoScale(last) === scale ? last : null;
 }
 
-/** Gives the word that follows a ledger's amounts: its ISO 4217 code, or else its name. */
+/**
+ * Returns the currency label to print after a ledger's amounts: its ISO 4217 code, or else its
+ * name.
+ */
 export function currencyOf(ledger: Denominated): string {
   return currencyCodeOf(ledger) ?? ledger.currency;
 }

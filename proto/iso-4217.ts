@@ -1,6 +1,6 @@
 /**
- * The currencies of ISO 4217, with code and number, by the decimal places of their minor unit.
- * Metals and the like have none.
+ * The ISO 4217 currencies as alphabetic and numeric code, grouped by their decimal places. Metals
+ * and other codes without a minor unit are left out.
  */
 const CURRENCIES: readonly (readonly [scale: number, currencies: string])[] = [
   [
@@ -33,12 +33,18 @@ const BY_CODE = new Map(
   ),
 );
 
-/** The decimal places of a currency, by its code in any case; undefined if ISO 4217 doesn't say. */
+/**
+ * Returns a currency's decimal places by its code, in upper or lower case, or undefined if ISO 4217
+ * defines none.
+ */
 export function isoScale(code: string): number | undefined {
   return isoCurrency(code)?.scale;
 }
 
-/** The number that ISO 4217 gives a currency, by its code in any case. */
+/**
+ * Returns a currency's ISO 4217 number by its code, in upper or lower case, or undefined if it is
+ * not listed.
+ */
 export function isoNumber(code: string): number | undefined {
   return isoCurrency(code)?.number;
 }

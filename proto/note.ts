@@ -1,9 +1,10 @@
 /**
- * What a note may hold. Client and server both check it, and refuse with the same words. A refusal
- * never quotes the note, because logs may keep it and could not be erased.
+ * The limits of a transfer note (remittance data). Client and server both check them, and refuse
+ * with the same messages. A message never quotes the note, because logs may keep it and can't be
+ * erased.
  */
 
-/** The most characters (Unicode code points) of each text. */
+/** The maximum length of each text field of a transfer note, in Unicode code points. */
 export const NOTE_CHARACTERS_MAX = {
   reference: 35,
   text: 140,
@@ -11,10 +12,13 @@ export const NOTE_CHARACTERS_MAX = {
   partyAccount: 34,
 } as const;
 export const NOTE_PAIRS_MAX = 8;
-/** All texts, keys and values of a note together have at most so many bytes of UTF-8. */
+/** The maximum UTF-8 size of a transfer note: all its texts, keys and values together. */
 export const NOTE_BYTES_MAX = 1_024;
 
-/** An IBAN is printed in groups of four. If it is too long in that form, it is stored without spaces. */
+/**
+ * Returns a counterparty's account number as it is stored: without spaces if it is too long with
+ * them, as an IBAN printed in groups of 4 may be.
+ */
 export function storedPartyAccount(text: string): string {
   return Array.from(text).length > NOTE_CHARACTERS_MAX.partyAccount
     ? text.replace(/\p{Zs}/gu, '')
@@ -22,8 +26,8 @@ export function storedPartyAccount(text: string): string {
 }
 
 /**
- * False for control characters, for those that break a line or override the direction of writing,
- * and for what XML can't hold.
+ * Whether a code point is allowed in a transfer note. Control characters, line breaks,
+ * bidirectional overrides and characters that XML can't hold are not.
  */
 export function isNoteCharacter(code: number): boolean {
   if (code < 0xa0) return code >= 0x20 && code < 0x7f;
@@ -42,6 +46,7 @@ export function isValueDay(date: number): boolean {
 
 const MONTH_DAYS = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 
+/** The error messages for an invalid transfer note. */
 export const NoteRefusal = {
   character: (code: number, place: number): string =>
     `character ${place} is U+${code.toString(16).toUpperCase().padStart(4, '0')}; ` +

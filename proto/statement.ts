@@ -1,28 +1,37 @@
-// The command, camt.053 and the console share these rules for the accounts on a statement.
+// Rules for the accounts on a bank statement, shared by the command, camt.053 reports and the
+// console.
 
 import { BorrowerCode, IdEnd, OwnCode } from './bank/codes.ts';
 import { bankCodeOf, SPREAD_PARTY } from './bank/ids.ts';
 
 const [CASH, CURRENT, DEPOSIT]: number[] = [OwnCode.cash, BorrowerCode.current, IdEnd.deposit];
-/** The id of every limit account ends with these 32 bits. Books rest on both numbers. */
+/**
+ * The low 32 bits of the id of every overdraft limit account. Stored ids depend on this and on
+ * LIMIT_HASH, so neither may change.
+ */
 export const LIMIT_WORD = 0xba4d_0001;
 const LIMIT_MARK = BigInt(LIMIT_WORD);
 const LIMIT_HASH = 0x9e37_79b9_7f4a_7c15n;
 
 /**
- * Gives the id for the account that lends `accountId` its overdraft limit. It has the same party.
- * Statements leave the transfers between the two out of their lines and balances, and show the limit.
+ * Returns the id of the account that lends `accountId` its overdraft limit. Its high 64 bits (the
+ * party) are the same, so it lives in the same unit. Statements leave the transfers between the two
+ * out of their lines and balances, and show the limit instead.
  */
 export function limitAccountId(accountId: bigint): bigint {
   const hashed = BigInt.asUintN(64, accountId * LIMIT_HASH) >> 32n;
   return ((accountId >> 64n) << 64n) | (hashed << 32n) | LIMIT_MARK;
 }
 
+/** Whether the id has the form of an overdraft limit account's. */
 export function isLimitId(id: bigint): boolean {
   return BigInt.asUintN(32, id) === LIMIT_MARK;
 }
 
-/** True if the id alone shows that the account is the bank's: a spread one, a loan's, or a limit. */
+/**
+ * Whether the id alone shows that this is one of the bank's internal accounts: a spread (sharded)
+ * account, a loan's account, or an overdraft limit account.
+ */
 export function isBanksOwn(id: bigint, ledger: number): boolean {
   return (
     id >> 64n === SPREAD_PARTY ||
@@ -34,18 +43,23 @@ export function isBanksOwn(id: bigint, ledger: number): boolean {
 /** One of the two accounts of a transfer. */
 export interface Side {
   readonly id: bigint;
-  /** Its IBANs and account numbers. */
+  /** The account's IBANs and account numbers. */
   readonly names: readonly string[];
 }
 
-/** An account without a name may as well be one through which the bank settles with others. */
+/**
+ * Whether the account is known to be a customer's: it is not internal, and has an IBAN, an account
+ * number or an id in the bank's format. Any other may be one through which the bank settles with
+ * other banks.
+ */
 export function isCustomers({ id, names }: Side, ledger: number): boolean {
   return !isBanksOwn(id, ledger) && (names.length > 0 || bankCodeOf(id, ledger) !== null);
 }
 
 /**
- * Tells who a note's party is on the holder's statement, since both accounts see the same note.
- * `partyAccount` has the form in which names are stored. Gives null if the party is neither.
+ * Returns whom the party in a transfer's note describes, for the statement of `holder`: the holder,
+ * the other side, or null for neither. Both accounts see the same note, so this must be inferred.
+ * `partyAccount` must be normalized like the stored names.
  */
 export function roleOfParty(
   { ledger, isCredit, partyAccount }: { ledger: number; isCredit: boolean; partyAccount: string },
@@ -53,7 +67,7 @@ export function roleOfParty(
   other: Side,
 ): 'holder' | 'other' | null {
   if (holder.names.includes(partyAccount)) return 'holder';
-  // All transfers of a loan's order have its note, but only those with cash reach a third person.
+  // All transfers of a loan order carry its note, but only those with cash involve a third party.
   const isInternal = ({ id }: Side) =>
     ![null, CASH, CURRENT, DEPOSIT].includes(bankCodeOf(id, ledger));
   if (isInternal(holder) || isInternal(other)) return null;

@@ -1,6 +1,6 @@
 /**
- * Programs know by these gRPC trailers what an error's text tells people. The .proto files say what
- * each means.
+ * The gRPC trailers that carry an error's details in machine-readable form. The .proto files
+ * describe each.
  */
 export const Trailer = {
   code: 'evenkeel-code',
@@ -13,7 +13,7 @@ export const Trailer = {
   servers: 'evenkeel-servers',
 } as const;
 
-/** Writes the trailer `Trailer.servers`, which may hold only printable ASCII. */
+/** Formats addresses for the trailer `Trailer.servers`, which may hold only printable ASCII. */
 export function formatServers(addresses: readonly string[]): string {
   return addresses.map((address) => address.replace(/[^!-+--~]/g, '?')).join(',');
 }
@@ -23,25 +23,37 @@ export function parseServers(value: string): string[] {
   return value.split(',').filter((address) => /^\S+:\d{1,5}$/.test(address));
 }
 
-/** A SubmitTransfers stream that takes bundles has this among its response headers. */
+/**
+ * The response header by which a SubmitTransfers stream announces that it accepts coalesced
+ * requests: several independent transfers in one message.
+ */
 export const BUNDLES_HEADER = 'evenkeel-bundles';
-/** Its value, if the server knows notes. An older one would refuse a whole bundle for one note. */
+/**
+ * The value of BUNDLES_HEADER from a server that supports transfer notes. An older server would
+ * refuse a whole coalesced request because of one note.
+ */
 export const BUNDLES_WITH_NOTES = '2';
 
-/** By this metadata a client stays with one cluster. ledger.proto says what each means. */
+/**
+ * The gRPC metadata that pins a client to one cluster, and moves it to a successor after a disaster
+ * promotion. ledger.proto describes each.
+ */
 export const ClusterHeader = {
   cluster: 'evenkeel-cluster',
   promotions: 'evenkeel-promotions',
   resendFrom: 'evenkeel-resend-from',
 } as const;
 
-/** A client that knows no cluster yet sends this as `ClusterHeader.cluster`. */
+/** The value of `ClusterHeader.cluster` from a client that doesn't know its cluster's id yet. */
 export const ANY_CLUSTER = 'any';
 
-/** A SubmitTransfers stream with this header answers all that it has read before an error ends it. */
+/**
+ * The request header that makes a SubmitTransfers stream answer everything that it has read before
+ * an error ends it.
+ */
 export const DRAIN_HEADER = 'evenkeel-drain';
 
-/** W3C Trace Context names the header, and its value. */
+/** The header name of W3C Trace Context. */
 export const TRACE_HEADER = 'traceparent';
 export const TRACEPARENT_CHARS = 55;
 

@@ -15,7 +15,7 @@ function answer(pace: Pace, rounds: number, tookMs: (limit: number) => number, f
   return nowMs;
 }
 
-it('lets more go while answers come soon, up to the most', () => {
+it('raises the limit while responses are fast, up to the maximum', () => {
   const pace = new Pace(OPTIONS);
   answer(pace, 1, () => 10);
   expect(pace.limit).toBe(32);
@@ -23,7 +23,7 @@ it('lets more go while answers come soon, up to the most', () => {
   expect(pace.limit).toBe(64);
 });
 
-it('settles where answers take as long as they may', () => {
+it('settles where responses take the target latency', () => {
   const pace = new Pace({ ...OPTIONS, start: 64 });
   // The other side needs 10 ms for each request, however many wait there.
   const nowMs = answer(pace, 50, (inFlight) => inFlight * 10);
@@ -33,7 +33,7 @@ it('settles where answers take as long as they may', () => {
   expect(pace.limit).toBe(4);
 });
 
-it('halves when it is refused, once in the time that an answer takes', () => {
+it('halves the limit on a refusal, at most once per round trip', () => {
   const pace = new Pace({ ...OPTIONS, start: 64 });
   answer(pace, 1, () => 50);
   pace.refused(1_000);
@@ -54,13 +54,13 @@ it('falls further while answers get later, though all of them began before it fe
   expect(pace.limit).toBeGreaterThanOrEqual(32);
 });
 
-it('does not grow by answers to the few that were in flight', () => {
+it('does not grow while little of the limit is used', () => {
   const pace = new Pace(OPTIONS);
   for (let i = 0; i < 1_000; i += 1) pace.answered(1, 2, 10, i);
   expect(pace.limit).toBe(16);
 });
 
-/** Sends for five seconds as much as the pace lets go, and gives the time of each answer. */
+/** Sends for five seconds as much as the limit allows, and returns the time of each answer. */
 function stream(answeredAt: (sentMs: number, index: number) => number): number[] {
   const pace = new Pace({ ...STREAM_PACE, max: 8_192 });
   const times: number[] = [];
@@ -91,7 +91,7 @@ it('lets a stream reach the rate of its callers over a long distance', () => {
   expect(times.length).toBeGreaterThan(0.9 * 5_000 * 4.7);
 });
 
-it.each([10, 150])('lets a stream go on beside a unit that stands still, %d ms away', (ms) => {
+it.each([10, 150])('lets a stream go on beside a stalled unit, %d ms away', (ms) => {
   const times = stream((sentMs, index) => (index % 4 === 0 ? Infinity : sentMs + ms));
   expect(times.length).toBeGreaterThan(0.95 * 3_750 * 5);
 });

@@ -1,15 +1,21 @@
-/** The paces of a stream's messages, of which at most `maxInFlight` are sent, and of calls. */
+/**
+ * The settings of the adaptive limit on a client's streamed transfers. Its maximum is the client's
+ * `maxInFlight`.
+ */
 export const STREAM_PACE = { answerMsMax: 500, queueMs: 125, min: 16, start: 1_024 } as const;
+/** The settings of the adaptive limit on a client's concurrent unary calls. */
 export const CALLS_PACE = { answerMsMax: 1_000, min: 1, start: 8, max: 1_000 } as const;
 
 export interface PaceOptions {
-  /** If answers take longer than this on average, less is sent at a time. */
+  /** The latency target. The limit shrinks while the average response time is above it. */
   readonly answerMsMax: number;
   /**
-   * If answers take so much longer than the quickest did, they queue, and the limit grows only up to
-   * what is answered in `answerMsMax`. Late answers tell of a surge only when far too much has been
-   * sent, and a stream can't take its messages back. While nothing queues, what is in flight may
-   * wait for a unit that stands still, and must not hold up the rest.
+   * How far the average response time may exceed the fastest before requests count as queueing. The
+   * limit then grows only up to what is answered within `answerMsMax`. Unlimited by default.
+   *
+   * This stops a surge early: latency passes the target only when far too much has been sent, and a
+   * stream can't take its messages back. Without queueing the limit grows freely, because what is
+   * in flight may be waiting for one stalled unit, and must not hold up the rest.
    */
   readonly queueMs?: number;
   readonly min: number;
@@ -18,23 +24,31 @@ export interface PaceOptions {
 }
 
 /**
- * Decides how much may be in flight so that answers come soon. Whatever is sent beyond that only
- * waits on the other side, where it costs memory and time.
+ * An adaptive concurrency limit, for backpressure: decides how much may be in flight so that
+ * responses stay fast. Anything beyond that would only queue at the receiver, where it costs memory
+ * and time.
  *
- * The limit grows with every answer that comes in time, if it is used and `queueMs` allows it, and
- * falls by as much as answers are late.
+ * It is a latency-driven variant of AIMD. Each timely response adds its cost to the limit, which
+ * can thus double in a round trip, as in TCP slow start. Late responses or a refusal cut it
+ * multiplicatively, by at most half in a round trip.
  */
 export class Pace {
   readonly #options: PaceOptions;
   #limit: number;
-  /** These moving averages are of the time that answers take, and of how much it varies. */
+  /** The exponentially weighted moving average of the response time. */
   #answerMs = 0;
+  /** The moving average of the response time's absolute deviation from its mean. */
   #deviationMs = 0;
   #quickestMs = Number.POSITIVE_INFINITY;
-  /** A round is the time that an answer takes. The limit was this at the beginning of the last one. */
+  /**
+   * The limit when the current round of decreases began. A round lasts one average response time.
+   */
   #roundLimit = 0;
   #roundMs = Number.NEGATIVE_INFINITY;
-  /** The cost of all answers, which fades so that it comes to what is answered in `answerMsMax`. */
+  /**
+   * The cost of recent responses, decaying exponentially, so that it approximates what is answered
+   * within `answerMsMax`.
+   */
   #recentCost = 0;
   #recentMs = Number.NEGATIVE_INFINITY;
 
@@ -52,14 +66,18 @@ export class Pace {
   }
 
   /**
-   * A request that has less time left than this should not be sent, or its outcome may stay unknown.
-   * The limit can double within a round, and then so does the time of answers.
+   * A high estimate of the response time. A request with less time left should not be sent, or its
+   * outcome may stay unknown. The mean counts twice, because the limit can double within a round
+   * trip, and the latency with it.
    */
   get answerMsLikely(): number {
     return 2 * this.#answerMs + 4 * this.#deviationMs;
   }
 
-  /** The answered request had `cost`, of `inFlight` in all. The limit grows only if it was used. */
+  /**
+   * Adapts the limit to a response that took `tookMs`. `cost` is the request's weight, and
+   * `inFlight` the total weight in flight. The limit grows only while at least half of it is used.
+   */
   answered(cost: number, inFlight: number, tookMs: number, nowMs: number): void {
     const { answerMsMax, queueMs = Infinity, max } = this.#options;
     this.#recentCost = cost + this.#recentCost * Math.exp((this.#recentMs - nowMs) / answerMsMax);
@@ -74,19 +92,19 @@ export class Pace {
     } else this.#lower(Math.max(0.5, answerMsMax / this.#answerMs), nowMs);
   }
 
-  /** Call this when the other side has too much to do. */
+  /** Halves the limit, because the receiver has refused a request as overloaded. */
   refused(nowMs: number): void {
     this.#lower(0.5, nowMs);
   }
 
-  /** Lowers the limit to at most this, until answers have come. */
+  /** Lowers the limit to at most `limit`, even below `min`. It grows again with responses. */
   cap(limit: number): void {
     this.#limit = Math.min(this.#limit, limit);
   }
 
   /**
-   * Lowers the limit to a share of what it was when the round began. A lowering shows its effect
-   * only a round later, so several of them in one round count as the strongest alone.
+   * Lowers the limit to `ratio` of its value at the start of the round trip. A decrease shows its
+   * effect only a round trip later, so only the strongest one in a round counts.
    */
   #lower(share: number, nowMs: number): void {
     if (nowMs - this.#roundMs >= this.#answerMs) {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ADAPTIVE_TIMEOUT_MS_MAX, PauseHistory } from './pause-history.ts';
 
-/** Tells the rhythm of each of these silences, and gives the time after them. */
+/** Records each of these pauses, and returns the time after them. */
 function hear(pauses: PauseHistory<string>, silencesMs: readonly number[], fromMs = 0): number {
   let nowMs = fromMs;
   for (const ms of silencesMs) {
@@ -11,14 +11,14 @@ function hear(pauses: PauseHistory<string>, silencesMs: readonly number[], fromM
   return nowMs;
 }
 
-it('has no patience with one that mostly speaks, though it fell silent for long now and then', () => {
+it('adds no time for a peer with only a few long pauses', () => {
   const pauses = new PauseHistory<string>();
   const nowMs = hear(pauses, [50, 50, 4_000, 50, 2_000, 50, 900, 50, 700, 90, 60]);
   expect(pauses.patienceMs('it', nowMs)).toBe(0);
   expect(pauses.patienceMs('another', nowMs)).toBe(0);
 });
 
-it('waits for one that is often silent as it has shown, within bounds, and forgets', () => {
+it('adds time for a peer that often pauses, up to a limit, and forgets old pauses', () => {
   const pauses = new PauseHistory<string>();
   const nowMs = hear(pauses, [250, 50, 400, 300, 50, 200, 900, 350]);
   expect(pauses.patienceMs('it', nowMs)).toBe(500);

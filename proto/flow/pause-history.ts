@@ -1,9 +1,12 @@
-/** Shorter silences are normal and not noted. */
+/** The shortest pause that is recorded. Shorter ones are normal. */
 const SILENCE_MS_MIN = 100;
 const LOOK_BACK_MS = 15_000;
-/** Earlier silences never make anybody wait longer than this. */
+/** The most that a peer's earlier pauses can add to a timeout. */
 export const ADAPTIVE_TIMEOUT_MS_MAX = 3_000;
-/** A few long silences are faults that have passed, so the fifth longest counts as usual. */
+/**
+ * The index of the typical pause among the recent ones, longest first. The 4 longest are ignored as
+ * passing faults.
+ */
 const USUAL = 4;
 
 interface Silence {
@@ -12,21 +15,23 @@ interface Silence {
 }
 
 /**
- * Notes how long others were silent lately before they went on. A busy process, or one that gets
- * too little processor time, says nothing for a while though it lives. Whoever acts on a silence
- * waits longer by this much.
+ * Records each peer's recent pauses, for an adaptive timeout. A process that is busy or short of
+ * CPU falls silent for a while although it is alive, so failure detectors wait longer for it.
  */
 export class PauseHistory<Key> {
-  /** The oldest silence comes first. */
+  /** The recent pauses of each peer, oldest first. */
   readonly #silences = new Map<Key, Silence[]>();
 
-  /** Call this when `key` is heard again after a silence. */
+  /** Records that the peer `key` was heard again after a pause of `ms`. */
   heardAfter(key: Key, ms: number, nowMs: number): void {
     if (ms < SILENCE_MS_MIN) return;
     this.#silences.set(key, [...this.#recent(key, nowMs), { endedMs: nowMs, ms }]);
   }
 
-  /** Gives the time to wait in addition to that for a process that is never silent. */
+  /**
+   * Returns the time to add to a timeout for this peer: twice its fifth longest pause of the last
+   * 15 s, at most 3 s. It is 0 with fewer than 5 pauses.
+   */
   patienceMs(key: Key, nowMs: number): number {
     const longest = this.#recent(key, nowMs).map(({ ms }) => ms);
     const usualMs = longest.sort((a, b) => b - a)[USUAL] ?? 0;

@@ -14,7 +14,7 @@ it('governs every source of time that the product uses', async () => {
   expect(read()).toEqual(before.map((ms) => ms + 3_600_000));
 });
 
-it('gives the real sources back', () => {
+it('restores the real sources', () => {
   const sources = () => [sleep, setTimeout, Date, performance, Object.hasOwn(imported, 'now')];
   const before = sources();
   useTurnClock()();

@@ -5,15 +5,16 @@ const real = { setTimeout, setInterval, clearInterval };
 let driver: NodeJS.Timeout | undefined;
 
 /**
- * Replaces timers, `Date` and `performance` by a clock that advances `msPerTurn` in a turn of the
- * event loop, at most once in a real millisecond. It is for tests that have both ends of their
- * sockets in one process: an exchange takes the same number of turns on any machine, so a timeout
- * expires at the same point of it however long the process waits for a CPU.
+ * Replaces timers, `Date` and `performance` by a fake clock that advances `msPerTurn` per
+ * event-loop iteration, at most once in a real millisecond. It is for tests that have both ends of
+ * their sockets in one process: an exchange takes the same number of iterations on any machine, so
+ * a timeout expires at the same point however long the process waits for a CPU.
  *
  * The clock counts whole milliseconds, so a shorter interval would fire without end.
  *
- * With 0 only `vi.advanceTimersByTime` moves the clock. A second call changes the pace. The result
- * restores the real clock; Vitest calls it if `beforeEach` or `beforeAll` returns it.
+ * With 0, only `vi.advanceTimersByTime` moves the clock. A second call changes the speed. The
+ * returned function restores the real clock; Vitest calls it if `beforeEach` or `beforeAll` returns
+ * it.
  */
 export function useTurnClock(msPerTurn = 1): () => void {
   if (!vi.isFakeTimers()) {
