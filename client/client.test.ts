@@ -403,7 +403,7 @@ async function deadServer(): Promise<{ address: string }> {
 it.each([
   [true, 1],
   [false, 10],
-])('sends ten transfers of one event-loop iteration with bundles %s in %i messages', async (bundles, messages) => {
+])('sends ten transfers at once with bundles %s in %i messages', async (bundles, messages) => {
   const server = await serve();
   server.offersBundles = true;
   const client = connect([server], { bundles });
