@@ -91,24 +91,27 @@ describe('roles and terms', () => {
     expect(only(node.flush(), 'voteReply')).toMatchObject([{ to: 3, granted: true }]);
   });
 
-  it.each(ROLES)('C2 a %s adopts a higher term; only a leader message identifies the leader', (role) => {
-    const snapshot = { index: 9, logTerm: 6, membership: votersOnly([1, 2, 3]) };
-    for (const message of [
-      heartbeat(3, 7),
-      append(3, 7, [0, 0]),
-      { type: 'snapshot', from: 3, to: 1, term: 7, ...snapshot } as const,
-    ]) {
-      const led = inRole(role);
-      led.raft.step(message);
-      expect(led.status()).toMatchObject({ role: 'follower', term: 7, leader: 3 });
-    }
-    const unled = inRole(role);
-    unled.raft.step(ack(3, 7, 0));
-    expect(unled.status()).toMatchObject({ role: 'follower', term: 7, leader: 0 });
-    const asked = inRole(role);
-    asked.raft.step(vote(3, 7, 9, 9, true));
-    expect(asked.status()).toMatchObject({ role: 'follower', term: 7, leader: 0 });
-  });
+  it.each(ROLES)(
+    'C2 a %s adopts a higher term; only a leader message identifies the leader',
+    (role) => {
+      const snapshot = { index: 9, logTerm: 6, membership: votersOnly([1, 2, 3]) };
+      for (const message of [
+        heartbeat(3, 7),
+        append(3, 7, [0, 0]),
+        { type: 'snapshot', from: 3, to: 1, term: 7, ...snapshot } as const,
+      ]) {
+        const led = inRole(role);
+        led.raft.step(message);
+        expect(led.status()).toMatchObject({ role: 'follower', term: 7, leader: 3 });
+      }
+      const unled = inRole(role);
+      unled.raft.step(ack(3, 7, 0));
+      expect(unled.status()).toMatchObject({ role: 'follower', term: 7, leader: 0 });
+      const asked = inRole(role);
+      asked.raft.step(vote(3, 7, 9, 9, true));
+      expect(asked.status()).toMatchObject({ role: 'follower', term: 7, leader: 0 });
+    },
+  );
 
   it.each(ROLES)('C3 a %s is not changed by messages of a lower term', (role) => {
     const node = inRole(role);

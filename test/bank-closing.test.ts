@@ -286,22 +286,25 @@ describe('a closing that meets', () => {
     expect(await bank.pay(bank.accountId, bank.cash, 100_00n)).toBe('created');
   });
 
-  it.each(['loan', 'deposit'] as const)('the opening of a %s wins or loses atomically', async (what) => {
-    const bank = await withCustomer();
-    const create = client.createAccounts.bind(client);
-    vi.spyOn(client, 'createAccounts').mockImplementationOnce(async (accounts) => {
-      await bank.shut();
-      return create(accounts);
-    });
-    expect(await refusal(openings[what](bank))).toBe('account_closed');
-    const other = await withCustomer();
-    const isOpening = ({ code }: NewTransfer) =>
-      code === TransferCode.limit || code === TransferCode.depositOpened;
-    let closing = '';
-    ahead(isOpening, async () => (closing = await refusal(other.shut())));
-    await openings[what](other);
-    expect(closing).toBe('account_in_use');
-  });
+  it.each(['loan', 'deposit'] as const)(
+    'the opening of a %s wins or loses atomically',
+    async (what) => {
+      const bank = await withCustomer();
+      const create = client.createAccounts.bind(client);
+      vi.spyOn(client, 'createAccounts').mockImplementationOnce(async (accounts) => {
+        await bank.shut();
+        return create(accounts);
+      });
+      expect(await refusal(openings[what](bank))).toBe('account_closed');
+      const other = await withCustomer();
+      const isOpening = ({ code }: NewTransfer) =>
+        code === TransferCode.limit || code === TransferCode.depositOpened;
+      let closing = '';
+      ahead(isOpening, async () => (closing = await refusal(other.shut())));
+      await openings[what](other);
+      expect(closing).toBe('account_in_use');
+    },
+  );
 
   it('other closings pays out once', async () => {
     const bank = await withCustomer();

@@ -327,23 +327,26 @@ describe('the lock', () => {
     expect(await bank.wrong()).toHaveLength(1);
   });
 
-  it.each([FIRST + 5, undefined])('is set on a deposit whose opening has lost a race for the money', async (maturity) => {
-    const bank = await bankWith({ post: 'monthly' });
-    const { party, accountId } = await bank.customer(1_000_00n);
-    const cash = bank.institution.own('cash');
-    const asked = { party, product: TERM.product, amount: 1_000_00n, maturity };
-    const open = (number: number) => refusal(openDeposit(bank.institution, { ...asked, number }));
-    const answers = await Promise.all([1, 2, 3, 4].map(open));
-    expect(answers.toSorted()).toEqual(['done', ...Array(3).fill('insufficient_funds')]);
-    const all = await Deposit.allOf(bank.institution, party);
-    const lost = all.find(({ number }) => answers[number - 1] !== 'done')!;
-    const own = lost.account('principal');
-    expect(await bank.pay(cash, own, 1n)).toBe('credit_account_already_closed');
-    await bank.goTo(1);
-    await bank.pay(cash, accountId, 1_000_00n);
-    expect(await open(lost.number)).toBe('done');
-    expect(await bank.pay(cash, own, 1n)).toMatch(maturity ? 'closed' : 'created');
-  });
+  it.each([FIRST + 5, undefined])(
+    'is set on a deposit whose opening has lost a race for the money',
+    async (maturity) => {
+      const bank = await bankWith({ post: 'monthly' });
+      const { party, accountId } = await bank.customer(1_000_00n);
+      const cash = bank.institution.own('cash');
+      const asked = { party, product: TERM.product, amount: 1_000_00n, maturity };
+      const open = (number: number) => refusal(openDeposit(bank.institution, { ...asked, number }));
+      const answers = await Promise.all([1, 2, 3, 4].map(open));
+      expect(answers.toSorted()).toEqual(['done', ...Array(3).fill('insufficient_funds')]);
+      const all = await Deposit.allOf(bank.institution, party);
+      const lost = all.find(({ number }) => answers[number - 1] !== 'done')!;
+      const own = lost.account('principal');
+      expect(await bank.pay(cash, own, 1n)).toBe('credit_account_already_closed');
+      await bank.goTo(1);
+      await bank.pay(cash, accountId, 1_000_00n);
+      expect(await open(lost.number)).toBe('done');
+      expect(await bank.pay(cash, own, 1n)).toMatch(maturity ? 'closed' : 'created');
+    },
+  );
 
   it('gives back what was paid into a deposit whose opening broke off', async () => {
     const bank = await bankWith();

@@ -105,16 +105,19 @@ it('answers a coalesced request without a transfer that has to wait, and that on
 it.each([
   [true, 1],
   [false, 50],
-])('with coalescing %s sends 50 transfers of one event-loop iteration in %i messages', async (bundles, expected) => {
-  const client = await bundling(bundles);
-  const writing = vi.spyOn(Call.prototype, 'write');
-  onTestFinished(() => writing.mockRestore());
-  await Promise.all(Array.from({ length: 50 }, () => client.transfer(payment(a, b))));
-  let messages = 0;
-  const reader = new FrameReader();
-  for (const [framed] of writing.mock.calls) reader.push(framed, () => (messages += 1));
-  expect(messages).toBe(expected);
-});
+])(
+  'with coalescing %s sends 50 transfers of one event-loop iteration in %i messages',
+  async (bundles, expected) => {
+    const client = await bundling(bundles);
+    const writing = vi.spyOn(Call.prototype, 'write');
+    onTestFinished(() => writing.mockRestore());
+    await Promise.all(Array.from({ length: 50 }, () => client.transfer(payment(a, b))));
+    let messages = 0;
+    const reader = new FrameReader();
+    for (const [framed] of writing.mock.calls) reader.push(framed, () => (messages += 1));
+    expect(messages).toBe(expected);
+  },
+);
 
 it('gives each caller the result of its own transfer', async () => {
   const client = await bundling();

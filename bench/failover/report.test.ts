@@ -87,11 +87,14 @@ describe('the page', () => {
     expect(page).toContain('<b>pass</b>');
   });
 
-  it.each([[[]], [[round(1, { bitten: false })]]])('says why it fails if no fault hit a leader', (idle) => {
-    const page = pageOf(report(idle), 'again');
-    expect(page).toContain('<b>fail</b>: too few faults hit a leader');
-    expect(page).not.toMatch(/NaN|Infinity|undefined|null/);
-  });
+  it.each([[[]], [[round(1, { bitten: false })]]])(
+    'says why it fails if no fault hit a leader',
+    (idle) => {
+      const page = pageOf(report(idle), 'again');
+      expect(page).toContain('<b>fail</b>: too few faults hit a leader');
+      expect(page).not.toMatch(/NaN|Infinity|undefined|null/);
+    },
+  );
 
   it('names the round in which something was wrong, as text', () => {
     const page = pageOf(report([round(3, { wrong: ['<7> is lost'] })]), 'again');

@@ -130,35 +130,38 @@ describe('the log that is compacted', () => {
   it.each([
     ['lie side by side', 1_000, 1_000, 384],
     ['are scattered', 120, 2, 32],
-  ])('copies small entries that %s in short steps, as they are stored', (_, count, perFlush, most) => {
-    const run = new LogRun(seededRandom(1), { segmentBytes: 8 << 20, cacheBytes: 0 });
-    const [units, busy] = [[5, 6], run.log.unit(BUSY)];
-    const pad = (bytes: number) => {
-      const index = busy.lastIndex() + 1;
-      run.write({ unit: BUSY, entry: entry(index, bytes) });
-      run.write({ unit: BUSY, compact: mark(index) });
+  ])(
+    'copies small entries that %s in short steps, as they are stored',
+    (_, count, perFlush, most) => {
+      const run = new LogRun(seededRandom(1), { segmentBytes: 8 << 20, cacheBytes: 0 });
+      const [units, busy] = [[5, 6], run.log.unit(BUSY)];
+      const pad = (bytes: number) => {
+        const index = busy.lastIndex() + 1;
+        run.write({ unit: BUSY, entry: entry(index, bytes) });
+        run.write({ unit: BUSY, compact: mark(index) });
+        run.flush();
+        run.drain();
+      };
+      for (let i = 0; i < count; i++) {
+        run.write({ unit: units[i % 2]!, entry: entry(1 + (i >> 1), 8) });
+        if ((i + 1) % perFlush === 0) pad(64 << 10);
+      }
+      while (run.log.bytes < 20 << 20) pad(1 << 20);
+      const read = vi.spyOn(run.disk, 'read');
+      const steps: number[] = [];
+      while (read.mock.calls.length < count && run.log.cleanSegments(1 << 20)) {
+        steps.push(read.mock.calls.length - steps.reduce((sum, reads) => sum + reads, 0));
+      }
+      expect(Math.max(...steps)).toBe(most);
+      const offsets = read.mock.calls.map(([, offset]) => offset);
+      expect(offsets).toHaveLength(count);
+      expect(offsets).toEqual(offsets.toSorted((a, b) => a - b));
       run.flush();
       run.drain();
-    };
-    for (let i = 0; i < count; i++) {
-      run.write({ unit: units[i % 2]!, entry: entry(1 + (i >> 1), 8) });
-      if ((i + 1) % perFlush === 0) pad(64 << 10);
-    }
-    while (run.log.bytes < 20 << 20) pad(1 << 20);
-    const read = vi.spyOn(run.disk, 'read');
-    const steps: number[] = [];
-    while (read.mock.calls.length < count && run.log.cleanSegments(1 << 20)) {
-      steps.push(read.mock.calls.length - steps.reduce((sum, reads) => sum + reads, 0));
-    }
-    expect(Math.max(...steps)).toBe(most);
-    const offsets = read.mock.calls.map(([, offset]) => offset);
-    expect(offsets).toHaveLength(count);
-    expect(offsets).toEqual(offsets.toSorted((a, b) => a - b));
-    run.flush();
-    run.drain();
-    expect(segments(run)).not.toContain('log-00000001.seg');
-    expect(dump(run.log)).toBe(run.model.dump());
-  });
+      expect(segments(run)).not.toContain('log-00000001.seg');
+      expect(dump(run.log)).toBe(run.model.dump());
+    },
+  );
 
   it('copies entries as they are stored, also where earlier copies are between newer entries', () => {
     const run = new LogRun(seededRandom(1), { segmentBytes: 1 << 16, cacheBytes: 0 });

@@ -348,22 +348,25 @@ describe('the log over a disk that corrupts data', () => {
     ['commits what it has no entry of', [hardState(1, 0, 0), hardState(1, 0, 1)], 'commits 1 of 0'],
     ['leaves a gap', [entry(1), entry(3)], 'leaves a gap after 1'],
     ['drops what it committed', [entry(1), hardState(1, 0, 1), entry(1)], 'would drop'],
-  ])('treats a log that %s as corrupt, though every checksum matches', (_what, records, message) => {
-    const run = new LogRun(seededRandom(1), OPTIONS);
-    run.write({ unit: 1, hard: { term: 1, vote: 0, commit: 0 } });
-    run.flush();
-    run.drain();
-    const stage = new WriteBuffer(IDENTITY, OPTIONS.segmentBytes, NO_TAIL.end, 0);
-    stage.beginSegment(false);
-    for (const { fields, payload } of records) stage.add(fields, payload);
-    const [batch] = stage.take();
-    run.disk.write('log-00000001.seg', 0, [batch!.header!], () => {});
-    run.disk.write('log-00000001.seg', batch!.offset, [batch!.records], () => {});
-    run.drain();
-    const log = Log.open(run.disk, IDENTITY, OPTIONS);
-    expect(log.rot?.message).toMatch(/^log_rotten: log-00000001.seg at byte /);
-    expect(log.rot?.message).toContain(message);
-  });
+  ])(
+    'treats a log that %s as corrupt, though every checksum matches',
+    (_what, records, message) => {
+      const run = new LogRun(seededRandom(1), OPTIONS);
+      run.write({ unit: 1, hard: { term: 1, vote: 0, commit: 0 } });
+      run.flush();
+      run.drain();
+      const stage = new WriteBuffer(IDENTITY, OPTIONS.segmentBytes, NO_TAIL.end, 0);
+      stage.beginSegment(false);
+      for (const { fields, payload } of records) stage.add(fields, payload);
+      const [batch] = stage.take();
+      run.disk.write('log-00000001.seg', 0, [batch!.header!], () => {});
+      run.disk.write('log-00000001.seg', batch!.offset, [batch!.records], () => {});
+      run.drain();
+      const log = Log.open(run.disk, IDENTITY, OPTIONS);
+      expect(log.rot?.message).toMatch(/^log_rotten: log-00000001.seg at byte /);
+      expect(log.rot?.message).toContain(message);
+    },
+  );
 
   it('reports corruption if both durability markers are corrupt, because it is unknown what they covered', () => {
     const run = writtenRun(1);

@@ -73,33 +73,36 @@ it('spreads the units of nine founders, and lets one server per zone vote in the
 it.each([
   ['the log', {}],
   ['the books', { logKeepBytes: 1 }],
-])('moves the leading replica away and back by %s, and the new server takes the lead', (_, server) => {
-  const servers = ['hz1', 'hz2', 'sh1', 'hz2'].map((zone, i) => ({ id: i + 1, zone }));
-  const rooms = new RoomsWorld({ seed, units: 2, servers, copies: 3, server });
-  rooms.until('spread', () => rooms.serversOf(2).length === 3);
-  rooms.settle();
-  const unit = [1, 2].find((one) => rooms.serversOf(one)[0] !== 1)!;
-  const from = rooms.serversOf(unit)[0]!;
-  const to = from === 2 ? 4 : 2;
-  for (const move of [
-    { from, to },
-    { from: to, to: from },
-  ]) {
-    rooms.pause(3);
-    rooms.lines.length = 0;
-    expect(rooms.change({ change: 'moveUnit', unit, ...move })).toBe('done');
-    expect(rooms.change({ change: 'moveUnit', unit, ...move })).toBe('move_under_way');
+])(
+  'moves the leading replica away and back by %s, and the new server takes the lead',
+  (_, server) => {
+    const servers = ['hz1', 'hz2', 'sh1', 'hz2'].map((zone, i) => ({ id: i + 1, zone }));
+    const rooms = new RoomsWorld({ seed, units: 2, servers, copies: 3, server });
+    rooms.until('spread', () => rooms.serversOf(2).length === 3);
     rooms.settle();
-    const saying = (text: string) =>
-      rooms.lines
-        .filter((line) => line.text === `unit ${unit}: ${text}`)
-        .map((line) => line.server);
-    expect(saying('leading')).toEqual([move.to]);
-    expect(saying("this server's replica was deleted")).toEqual([move.from]);
-    expect(saying('books installed')).toEqual('logKeepBytes' in server ? [move.to] : []);
-  }
-  expect(rooms.finish()).toEqual([]);
-});
+    const unit = [1, 2].find((one) => rooms.serversOf(one)[0] !== 1)!;
+    const from = rooms.serversOf(unit)[0]!;
+    const to = from === 2 ? 4 : 2;
+    for (const move of [
+      { from, to },
+      { from: to, to: from },
+    ]) {
+      rooms.pause(3);
+      rooms.lines.length = 0;
+      expect(rooms.change({ change: 'moveUnit', unit, ...move })).toBe('done');
+      expect(rooms.change({ change: 'moveUnit', unit, ...move })).toBe('move_under_way');
+      rooms.settle();
+      const saying = (text: string) =>
+        rooms.lines
+          .filter((line) => line.text === `unit ${unit}: ${text}`)
+          .map((line) => line.server);
+      expect(saying('leading')).toEqual([move.to]);
+      expect(saying("this server's replica was deleted")).toEqual([move.from]);
+      expect(saying('books installed')).toEqual('logKeepBytes' in server ? [move.to] : []);
+    }
+    expect(rooms.finish()).toEqual([]);
+  },
+);
 
 it('goes on without its first city once commits survive one, and keeps that rule meanwhile', () => {
   const rooms = new RoomsWorld({ seed, units: 4, ...FIVE_ROOMS });

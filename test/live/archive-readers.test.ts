@@ -102,37 +102,45 @@ test('a new feed is told where to begin', BUDGET, async () => {
   expect(await feed('newer', ` --from ${horizon + 1n}`)).toMatch(/^0 .*"events":2,/);
 });
 
-test("no caller takes another's feed or its quota of feeds, and a refused feed says so", BUDGET, async () => {
-  const beforeTimestamp = BigInt(Date.now()) * 1_000_000n;
-  const reporter = async (caller: string) => {
-    await cluster.grant(caller, 'reader', { ledgers: [QUIET] });
-    const user = await cluster.as(caller);
-    return (name: string) =>
-      user.call(Cluster.method.reportFeed, { name, beforeTimestamp }).then(() => 'done', String);
-  };
-  const [pods, lake] = [await reporter('token:pods'), await reporter('token:pods/lake')];
-  const answers: string[] = [];
-  for (let i = 0; i < 256; i += 1) answers.push(await pods(`pod-${i}`));
-  expect(answers.lastIndexOf('done')).toBe(31);
-  expect(answers.at(-1)).toContain('too_many_feeds');
-  expect([await lake('one'), await pods('pod-0')]).toEqual(['done', 'done']);
-  expect(await pods('lake/one')).toContain('another caller');
-  await expect(client.reportFeed('token:pods/pod-0', 1n)).rejects.toThrow('another caller');
+test(
+  "no caller takes another's feed or its quota of feeds, and a refused feed says so",
+  BUDGET,
+  async () => {
+    const beforeTimestamp = BigInt(Date.now()) * 1_000_000n;
+    const reporter = async (caller: string) => {
+      await cluster.grant(caller, 'reader', { ledgers: [QUIET] });
+      const user = await cluster.as(caller);
+      return (name: string) =>
+        user.call(Cluster.method.reportFeed, { name, beforeTimestamp }).then(() => 'done', String);
+    };
+    const [pods, lake] = [await reporter('token:pods'), await reporter('token:pods/lake')];
+    const answers: string[] = [];
+    for (let i = 0; i < 256; i += 1) answers.push(await pods(`pod-${i}`));
+    expect(answers.lastIndexOf('done')).toBe(31);
+    expect(answers.at(-1)).toContain('too_many_feeds');
+    expect([await lake('one'), await pods('pod-0')]).toEqual(['done', 'done']);
+    expect(await pods('lake/one')).toContain('another caller');
+    await expect(client.reportFeed('token:pods/pod-0', 1n)).rejects.toThrow('another caller');
 
-  const from = ` --from ${horizon + 1n}`;
-  expect(await feed('known', from)).toMatch(/^0 .*"reported":true/);
-  for (let i = 0; i < 32; i += 1)
-    await client.reportFeed(`own-${i}`, beforeTimestamp).catch(String);
-  expect(await feed('unknown', from)).toMatch(/^0 .*"reported":false.*warning: .*too_many_feeds/s);
+    const from = ` --from ${horizon + 1n}`;
+    expect(await feed('known', from)).toMatch(/^0 .*"reported":true/);
+    for (let i = 0; i < 32; i += 1)
+      await client.reportFeed(`own-${i}`, beforeTimestamp).catch(String);
+    expect(await feed('unknown', from)).toMatch(
+      /^0 .*"reported":false.*warning: .*too_many_feeds/s,
+    );
 
-  const place = join(root, 'backup');
-  await evenkeel(`backup ${place} --servers ${cluster.addresses[0]}`);
-  const next = JSON.parse(/\{.*/.exec(await evenkeel(`backup ${place} --base --json`))![0]).horizon;
-  const check = (...ignoredFeeds: string[]) =>
-    client.archive(next, { ignoredFeeds, dryRun: true }).then(() => 'done', String);
-  expect(await check()).toMatch(/feed_behind.*token:pods.* 57 more are behind/);
-  expect(await check('token:pods/*')).toMatch(/feed_behind(?!.*token:pods).* 24 more are behind/);
-});
+    const place = join(root, 'backup');
+    await evenkeel(`backup ${place} --servers ${cluster.addresses[0]}`);
+    const next = JSON.parse(
+      /\{.*/.exec(await evenkeel(`backup ${place} --base --json`))![0],
+    ).horizon;
+    const check = (...ignoredFeeds: string[]) =>
+      client.archive(next, { ignoredFeeds, dryRun: true }).then(() => 'done', String);
+    expect(await check()).toMatch(/feed_behind.*token:pods.* 57 more are behind/);
+    expect(await check('token:pods/*')).toMatch(/feed_behind(?!.*token:pods).* 24 more are behind/);
+  },
+);
 
 test('the console shows what is there, and says what is archived', BUDGET, async ({ skip }) => {
   skip(WITHOUT_BROWSER !== null, WITHOUT_BROWSER!);

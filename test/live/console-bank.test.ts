@@ -434,31 +434,34 @@ describe('the console of a bank', BUDGET, () => {
   test.each([
     ['light', 1_280],
     ['dark', 390],
-  ] as const)('has no accessibility barrier in the %s, %i pixels wide', async (colorScheme, width) => {
-    const page = await open('#/members', { colorScheme, viewport: { width, height: 800 } });
-    const views = {
-      [currentPath]: 'main:has(.names):has(table[aria-label=Blocks]) table[aria-label=Statement]',
-      [`#/transfer/${noted}`]: 'section[aria-label=Note]',
-      [`#/transfers?ledger=${EUR}`]: 'td[data-name=Note]',
-      '#/institutions': 'table[aria-label=Institutions]',
-      [`#/institution/${BANK}`]:
-        'main:has(table[aria-label=Customers]) table[aria-label="Business days"]',
-      [`#/borrower/${BANK}/${PARTY}`]: '.names',
-      [`#/loan/${BANK}/${PARTY}`]: 'section[aria-label=Agreement]',
-      [`#/borrower/${CAR_BANK}/${LATE}`]: 'table[aria-label=Loans]',
-      [`#/loan/${CAR_BANK}/${LATE}/1?day=2025-05-01`]: 'p.note[role=status]',
-      [`#/loan-book/${CAR_BANK}`]: 'table[aria-label="By days past due"]',
-      [`#/loan/${CAR_BANK}/${PUNCTUAL}/999`]: '.pager select',
-      [`#/loan/${CAR_BANK}/${DEFAULTED}/1`]: '.note.warn',
-      [`#/balance-sheet/${BANK}`]: 'table[aria-label=Assets]',
-      [`#/profit-and-loss/${BANK}`]: 'table[aria-label=Income]',
-    };
-    for (const [hash, sign] of Object.entries(views)) {
-      await goTo(page, hash);
-      await page.locator(sign).first().waitFor();
-      expect(await barriersOf(page), hash).toEqual([]);
-    }
-  });
+  ] as const)(
+    'has no accessibility barrier in the %s, %i pixels wide',
+    async (colorScheme, width) => {
+      const page = await open('#/members', { colorScheme, viewport: { width, height: 800 } });
+      const views = {
+        [currentPath]: 'main:has(.names):has(table[aria-label=Blocks]) table[aria-label=Statement]',
+        [`#/transfer/${noted}`]: 'section[aria-label=Note]',
+        [`#/transfers?ledger=${EUR}`]: 'td[data-name=Note]',
+        '#/institutions': 'table[aria-label=Institutions]',
+        [`#/institution/${BANK}`]:
+          'main:has(table[aria-label=Customers]) table[aria-label="Business days"]',
+        [`#/borrower/${BANK}/${PARTY}`]: '.names',
+        [`#/loan/${BANK}/${PARTY}`]: 'section[aria-label=Agreement]',
+        [`#/borrower/${CAR_BANK}/${LATE}`]: 'table[aria-label=Loans]',
+        [`#/loan/${CAR_BANK}/${LATE}/1?day=2025-05-01`]: 'p.note[role=status]',
+        [`#/loan-book/${CAR_BANK}`]: 'table[aria-label="By days past due"]',
+        [`#/loan/${CAR_BANK}/${PUNCTUAL}/999`]: '.pager select',
+        [`#/loan/${CAR_BANK}/${DEFAULTED}/1`]: '.note.warn',
+        [`#/balance-sheet/${BANK}`]: 'table[aria-label=Assets]',
+        [`#/profit-and-loss/${BANK}`]: 'table[aria-label=Income]',
+      };
+      for (const [hash, sign] of Object.entries(views)) {
+        await goTo(page, hash);
+        await page.locator(sign).first().waitFor();
+        expect(await barriersOf(page), hash).toEqual([]);
+      }
+    },
+  );
 
   test("shows a statement as its holder's, without the bank's ids or an overdraft limit", async () => {
     const client = connect(defer, cluster.addresses);

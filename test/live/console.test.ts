@@ -404,29 +404,32 @@ describe('the console', BUDGET, () => {
   test.each([
     ['light', 1_280],
     ['dark', 360],
-  ] as const)('has no accessibility barrier in the %s, %i pixels wide', async (colorScheme, width) => {
-    const page = await open('', { colorScheme, viewport: { width, height: 800 } });
-    const views = {
-      '#/': 'table[aria-label=Units]',
-      [accountPath(alice)]: 'table[aria-label=Statement]',
-      [accountPath(rich)]: 'td:has-text("340,282")',
-      [`#/transfer/${posted}`]: 'section[aria-label=Details]',
-      '#/find?by=64&value=4711': 'table[aria-label=Transfers]',
-      '#/accounts': 'section[aria-label="Newest accounts"] table',
-      '#/transfers': 'section[aria-label="Latest transfers"] table',
-      '#/ledgers': 'table[aria-label=Ledgers]',
-      '#/members': 'table[aria-label=Servers]',
-      [`#/trial-balance?epoch=${epoch}`]: 'tfoot',
-      '#/drill': 'article',
-    };
-    for (const [hash, sign] of Object.entries(views)) {
-      await goTo(page, hash);
-      if (hash === '#/drill')
-        await page.getByLabel('File of the report').setInputFiles(reportFile());
-      await page.locator(sign).first().waitFor();
-      expect(await barriersOf(page), hash).toEqual([]);
-    }
-  });
+  ] as const)(
+    'has no accessibility barrier in the %s, %i pixels wide',
+    async (colorScheme, width) => {
+      const page = await open('', { colorScheme, viewport: { width, height: 800 } });
+      const views = {
+        '#/': 'table[aria-label=Units]',
+        [accountPath(alice)]: 'table[aria-label=Statement]',
+        [accountPath(rich)]: 'td:has-text("340,282")',
+        [`#/transfer/${posted}`]: 'section[aria-label=Details]',
+        '#/find?by=64&value=4711': 'table[aria-label=Transfers]',
+        '#/accounts': 'section[aria-label="Newest accounts"] table',
+        '#/transfers': 'section[aria-label="Latest transfers"] table',
+        '#/ledgers': 'table[aria-label=Ledgers]',
+        '#/members': 'table[aria-label=Servers]',
+        [`#/trial-balance?epoch=${epoch}`]: 'tfoot',
+        '#/drill': 'article',
+      };
+      for (const [hash, sign] of Object.entries(views)) {
+        await goTo(page, hash);
+        if (hash === '#/drill')
+          await page.getByLabel('File of the report').setInputFiles(reportFile());
+        await page.locator(sign).first().waitFor();
+        expect(await barriersOf(page), hash).toEqual([]);
+      }
+    },
+  );
 
   test('shows a lost zone, and goes on with another server when that was its own', async () => {
     const page = await open('');

@@ -466,9 +466,7 @@ test('a configuration that is mounted like a Kubernetes Secret is kept, and repl
   expectAllOk(await successor.createTransfers([payment(accounts[0]!, accounts[1]!, 1n)]));
 });
 
-test('a folder of 0.2.0 is promoted, and later so is a server that joins it', async ({
-  skip,
-}) => {
+test('a folder of 0.2.0 is promoted, and later so is a server that joins it', async ({ skip }) => {
   const lack = lackOfRelease(RELEASE_0_2);
   skip(lack !== null, lack ?? '');
   const [root, port] = [tempFolder(onTestFinished), await freePortRange(103)];

@@ -27,7 +27,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'handleVoteRequest',
       find: 'granted ? message.term : core.term',
       replace: 'core.term',
-      test: 'C33 a grant echoes the term asked about, a refusal tells the own',
+      test: 'C33 a grant echoes the requested term, a refusal carries the term of the voter',
     },
     {
       name: 'refused-one-tick-longer',
@@ -43,7 +43,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'Raft.tick',
       find: 'preCampaign(core)',
       replace: 'campaign(core, false)',
-      test: 'C34 C35 who was cut off, and is behind, disturbs nobody on return',
+      test: 'C34 C35 a partitioned replica that is behind disrupts nobody when it returns',
     },
     {
       name: 'leads-without-quorum',
@@ -311,7 +311,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'Directions.#takesPart',
       find: '&& votes(group.raft.membership, this.#self) && this.#isWanted(unit)',
       replace: '',
-      test: 'a server whose copy was let go finds the next leader when the last one that it knew falls silent',
+      test: 'a server whose replica was removed finds the next leader when the last one that it knew falls silent',
     },
     {
       name: 'older-entry-followed',
@@ -336,7 +336,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'Watchdog.tick',
       find: 'lateMs >= this.#stallLimitMs',
       replace: 'false',
-      test: 'whose process stands still gives its groups away as soon as it goes on',
+      test: 'whose process pauses hands its groups over as soon as it resumes',
     },
     {
       name: 'still-while-written',
@@ -344,7 +344,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'PeerViews.stillUntilMs',
       find: 'this.#grownMs >= sinceMs',
       replace: 'false',
-      test: 'a far server that hears heartbeats but gets no entries says how much is at stake',
+      test: 'a far server that gets heartbeats but no entries reports how much a promotion would lose',
     },
     {
       name: 'needed-flush-waits',
@@ -428,7 +428,7 @@ export const TEST_BUGS = allOf<TestBug>({
       fault: 'Copied books are put in force by their index alone, whatever they hold.',
       in: 'mustAgree',
       find: 'if (is !== should)',
-      test: 'not at all if a row is damaged, lost, doubled, or from elsewhere',
+      test: 'not at all if a row is corrupt, lost, duplicated, or from elsewhere',
       testFile: 'books.test.ts',
     },
     {
@@ -454,7 +454,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'RunWriter.add',
       find: '&& run.number >= this.#heldBelow',
       replace: '',
-      test: 'held runs stay as they are while the source books on, and are merged afterwards',
+      test: 'pinned runs stay unchanged while the source keeps committing, and are compacted afterwards',
     },
     {
       name: 'repair-skips-an-entry',
@@ -462,7 +462,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'Group.#passOver',
       find: 'entry.index <= index',
       replace: 'entry.index <= index + 1',
-      test: 'a repaired replica applies the entries that were committed while its books were on the way',
+      test: 'a repaired replica applies the entries that were committed during its snapshot transfer',
     },
     {
       name: 'wrong-index-unseen',
@@ -477,7 +477,7 @@ export const TEST_BUGS = allOf<TestBug>({
       fault: 'A snapshot is read from several points in time.',
       in: 'SnapshotReader.constructor',
       find: "'BEGIN'",
-      test: 'as of one index, while both go on folding',
+      test: 'as of one index, while both keep committing',
       testFile: 'books.test.ts',
     },
     {
@@ -486,7 +486,7 @@ export const TEST_BUGS = allOf<TestBug>({
         'The log is cut while a follower installs: it needs the next snapshot, and so on for ever.',
       in: 'SnapshotSender.#close',
       find: 'this.#pins.set(',
-      test: 'keeps the log from the copied index on, until the copier had time to go on from there',
+      test: "keeps the log from the snapshot's index on, until the receiver has had time to continue from there",
     },
     {
       name: 'pins-unheeded',
@@ -494,7 +494,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'Compaction.#wanted',
       find: 'this.#options.pinnedAt() ??',
       replace: '',
-      test: 'keeps what a copy of the books goes on from',
+      test: 'keeps the entries that follow a snapshot being sent',
     },
   ],
   exports: [
@@ -550,7 +550,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'inFiles',
       find: 'chunk.rows.length > 0',
       replace: 'chunk.rows.length > 0 && chunk.table !== SnapshotTable.pendings',
-      test: 'leads to the very books of the cluster, and no cut before it is read',
+      test: "restores exactly the cluster's books, without reading any earlier cut",
     },
     {
       name: 'base-of-another-seal',
@@ -587,7 +587,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'RegistryState.apply',
       find: 'entry.topology.spareUnits',
       replace: '0',
-      test: 'a spare unit that has rested through a horizon, a repair and a promotion takes load',
+      test: 'a spare unit that was idle through a horizon, a repair and a promotion takes load',
     },
     {
       name: 'successor-without-spare-units',
@@ -595,7 +595,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'successorTopology',
       find: 'topology.spareUnits !== undefined',
       replace: 'false',
-      test: 'a spare unit that has rested through a horizon, a repair and a promotion takes load',
+      test: 'a spare unit that was idle through a horizon, a repair and a promotion takes load',
     },
     {
       name: 'founders-differ-in-spare-units',

@@ -146,7 +146,7 @@ export const CITY_TEST_BUGS: readonly TestBug[] = [
     in: 'findCut',
     find: 'unit.machine.index === unit.commit',
     replace: 'unit.machine.index >= unit.commit',
-    test: 'keeps entries that are not known to be committed, and has programs send again from before them',
+    test: 'keeps entries that are not known to be committed, and has clients resend from before them',
   },
   {
     name: 'old-waiver-again',
@@ -161,7 +161,7 @@ export const CITY_TEST_BUGS: readonly TestBug[] = [
     fault: 'A client that has followed a successor still names the former cluster.',
     in: 'OwnCluster.learn',
     find: 'if (isFollowed) this.#id = id',
-    test: 'a client follows two promotions, tells of them once, and never goes back',
+    test: 'a client follows two promotions, reports them once, and never goes back',
   },
   {
     name: 'old-id-kept',

@@ -97,29 +97,32 @@ it('stores each event once and in order, however target and cluster fail', async
 });
 
 describe('a target that is down for an hour', () => {
-  it.each(['fails', 'hangs'] as const)('and %s loses no event and takes little memory', async (fate) => {
-    const [cluster, store] = [new FakeCluster(3), new FakeStore()];
-    cluster.book(3);
-    const run = await start(cluster, store);
-    await pass(2_000);
-    expect(run.lags()).toEqual([0, 0, 0]);
+  it.each(['fails', 'hangs'] as const)(
+    'and %s loses no event and takes little memory',
+    async (fate) => {
+      const [cluster, store] = [new FakeCluster(3), new FakeStore()];
+      cluster.book(3);
+      const run = await start(cluster, store);
+      await pass(2_000);
+      expect(run.lags()).toEqual([0, 0, 0]);
 
-    store.fate = () => fate;
-    cluster.book(2);
-    await pass(HOUR_MS, 4_000, () => cluster.book(1, 5));
-    // Unit 1 is busy, unit 2 has booked once, and unit 3 has nothing that the target lacks.
-    expect(run.lags()).toEqual([HOUR_MS, HOUR_MS, 0]);
-    expect(cluster.given).toBeLessThan(2 * (STORE_BATCH_EVENTS + 3 * BATCH_EVENTS));
-    const { body } = await metricsOf('test', run.feed.status);
-    expect(body).toContain('evenkeel_feed_lag_seconds{unit="2",feed="test"} 3600\n');
-    expect(body).toContain('evenkeel_feed_target_up{feed="test"} 0\n');
+      store.fate = () => fate;
+      cluster.book(2);
+      await pass(HOUR_MS, 4_000, () => cluster.book(1, 5));
+      // Unit 1 is busy, unit 2 has booked once, and unit 3 has nothing that the target lacks.
+      expect(run.lags()).toEqual([HOUR_MS, HOUR_MS, 0]);
+      expect(cluster.given).toBeLessThan(2 * (STORE_BATCH_EVENTS + 3 * BATCH_EVENTS));
+      const { body } = await metricsOf('test', run.feed.status);
+      expect(body).toContain('evenkeel_feed_lag_seconds{unit="2",feed="test"} 3600\n');
+      expect(body).toContain('evenkeel_feed_target_up{feed="test"} 0\n');
 
-    store.fate = () => 'works';
-    await pass(TARGET_MS_MAX + RETRY_MS_MAX + 30_000);
-    expectAll(cluster, store);
-    expect(run.lags()).toEqual([0, 0, 0]);
-    expect(run.feed.status.isTargetUp).toBe(true);
-  });
+      store.fate = () => 'works';
+      await pass(TARGET_MS_MAX + RETRY_MS_MAX + 30_000);
+      expectAll(cluster, store);
+      expect(run.lags()).toEqual([0, 0, 0]);
+      expect(run.feed.status.isTargetUp).toBe(true);
+    },
+  );
 });
 
 describe('a cluster that was unavailable', () => {
@@ -211,14 +214,17 @@ it('knows the lag of idle units while busy ones, more than there are streams, wa
   expect(run.lags()).toEqual([...Array.from({ length: busy }, () => 30_000), 0]);
 });
 
-it.each([2, STREAMS_MAX + 1])('reports that a cluster of %i units is unavailable', async (units) => {
-  const [cluster, told] = [new FakeCluster(units), new Set<string>()];
-  await start(cluster, new FakeStore(), { onEvent: ({ kind }) => told.add(kind) });
-  await pass(2_000);
-  cluster.isAway = true;
-  await pass(20_000, 1_000);
-  expect([...told]).toEqual(['opened', 'cluster_failed']);
-});
+it.each([2, STREAMS_MAX + 1])(
+  'reports that a cluster of %i units is unavailable',
+  async (units) => {
+    const [cluster, told] = [new FakeCluster(units), new Set<string>()];
+    await start(cluster, new FakeStore(), { onEvent: ({ kind }) => told.add(kind) });
+    await pass(2_000);
+    cluster.isAway = true;
+    await pass(20_000, 1_000);
+    expect([...told]).toEqual(['opened', 'cluster_failed']);
+  },
+);
 
 it('batches a slow trickle into few writes, and stores what is buffered when it is stopped', async () => {
   const [cluster, store] = [new FakeCluster(1), new FakeStore()];

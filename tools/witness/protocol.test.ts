@@ -79,8 +79,11 @@ it("checks cosignatures if it has the witness's key", async () => {
     expect(await ask((response) => response.end(line), KEY)).toBe('witness_bad_answer');
 });
 
-it.each([409, 422])('does not treat %i as a fork if the witness has seen nothing', async (status) => {
-  expect(await ask((response) => response.writeHead(status).end('0\n'), null, 60_000, 0)).toBe(
-    'witness_refused',
-  );
-});
+it.each([409, 422])(
+  'does not treat %i as a fork if the witness has seen nothing',
+  async (status) => {
+    expect(await ask((response) => response.writeHead(status).end('0\n'), null, 60_000, 0)).toBe(
+      'witness_refused',
+    );
+  },
+);

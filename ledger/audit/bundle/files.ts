@@ -11,7 +11,6 @@ import type { SignerKey } from '../key.ts';
 import { formatNote, signText } from '../note.ts';
 import type { BundlePart } from './request.ts';
 
-
 /**
  * Formats an inclusion proof as a C2SP tlog-proof, with `entry` as its extra data. `checkpoint` is
  * the signed checkpoint to which the proof leads.

@@ -29,9 +29,12 @@ it.each([
   expect(isOwnHost(host, config('0.0.0.0:7426', 'a.example:7401'))).toBe(isOwn);
 });
 
-it.each(['*:1', 'a;script-src:1', 'a"b:1', 'a:99999', ''])('%j is kept out of the Content-Security-Policy', (address) => {
-  expect(isPlainAddress(address)).toBe(false);
-});
+it.each(['*:1', 'a;script-src:1', 'a"b:1', 'a:99999', ''])(
+  '%j is kept out of the Content-Security-Policy',
+  (address) => {
+    expect(isPlainAddress(address)).toBe(false);
+  },
+);
 
 it('writes origins as browsers do', () => {
   expect(originsOf('https', 'A.example:443')).toEqual(['https://a.example']);

@@ -115,16 +115,19 @@ describe('an export by gRPC', () => {
     await until(() => audit.closed === 1);
   });
 
-  it.each([1, 3])('is closed once if its caller disconnects while chunk %i is produced', async (piece) => {
-    audit.slowPiece = piece;
-    const leaving = new AbortController();
-    const reading = Array.fromAsync(calls.export(address, ALL, leaving.signal));
-    await until(() => audit.made === piece);
-    leaving.abort();
-    await expect(reading).rejects.toThrow();
-    await until(() => audit.closed > 0);
-    expect([await settled(() => audit.closed), audit.made]).toEqual([1, piece]);
-  });
+  it.each([1, 3])(
+    'is closed once if its caller disconnects while chunk %i is produced',
+    async (piece) => {
+      audit.slowPiece = piece;
+      const leaving = new AbortController();
+      const reading = Array.fromAsync(calls.export(address, ALL, leaving.signal));
+      await until(() => audit.made === piece);
+      leaving.abort();
+      await expect(reading).rejects.toThrow();
+      await until(() => audit.closed > 0);
+      expect([await settled(() => audit.closed), audit.made]).toEqual([1, piece]);
+    },
+  );
 
   it('sends each chunk, and then ends', async () => {
     audit.pieces = 5;

@@ -10,16 +10,19 @@ it.each([
   ['still votes', group(1, [1, 2, 3])],
   ['still leads', group(3)],
   ['may be needed for a leader', group(0)],
-])('accepts a removed server that %s, and never again once all groups have dropped it', (_, slow) => {
-  const former = new FormerMembers();
-  const isFormerAfter = (other: typeof slow) => {
-    former.look([3], [group(1), other], []);
-    return former.has(3);
-  };
-  const looks = [slow, slow, group(2), group(2), group(0)];
-  expect(looks.map(isFormerAfter)).toEqual([false, false, false, true, true]);
-  expect(former.has(5)).toBe(false);
-});
+])(
+  'accepts a removed server that %s, and never again once all groups have dropped it',
+  (_, slow) => {
+    const former = new FormerMembers();
+    const isFormerAfter = (other: typeof slow) => {
+      former.look([3], [group(1), other], []);
+      return former.has(3);
+    };
+    const looks = [slow, slow, group(2), group(2), group(0)];
+    expect(looks.map(isFormerAfter)).toEqual([false, false, false, true, true]);
+    expect(former.has(5)).toBe(false);
+  },
+);
 
 it.each([
   { unit: 7, servers: [3, 5, 6] },

@@ -60,13 +60,16 @@ it.each([
 });
 
 // Other systems have only one loopback address.
-it.runIf(process.platform === 'linux')('evicts a connection of the host that has the most', async () => {
-  const open = await serve({ connectionsMax: 3 });
-  const sockets: Socket[] = [];
-  for (const host of ['127.0.0.2', '127.0.0.1', '127.0.0.1']) {
-    sockets.push(open(host));
-    await ask(sockets.at(-1)!);
-  }
-  open();
-  expect(await Promise.race(sockets.map((one, i) => closed(one).then(() => i)))).toBe(1);
-});
+it.runIf(process.platform === 'linux')(
+  'evicts a connection of the host that has the most',
+  async () => {
+    const open = await serve({ connectionsMax: 3 });
+    const sockets: Socket[] = [];
+    for (const host of ['127.0.0.2', '127.0.0.1', '127.0.0.1']) {
+      sockets.push(open(host));
+      await ask(sockets.at(-1)!);
+    }
+    open();
+    expect(await Promise.race(sockets.map((one, i) => closed(one).then(() => i)))).toBe(1);
+  },
+);
